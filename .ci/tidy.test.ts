@@ -92,7 +92,7 @@ describe("source files", () => {
         file.startsWith("bench/") ||
         file.startsWith(".ci/") ||
         /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
-        /^packages\/core\/src\/[a-z-]+\/testing\/samples\.ts$/.test(file) ||
+        /^packages\/core\/src\/[a-z/-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/cli/src/deploy/testing/main.ts" ||
         file === "packages/cli/src/lab/testing/main.ts" ||

@@ -1,7 +1,7 @@
 /** `npm run bench -- leases [--agents N]`: one step of the part `agents` by itself. The leader is killed under a fleet of idle agents. */
 import { loadavg } from "node:os";
 import { join } from "node:path";
-import { beatMs } from "@aether/core/internal/agent-protocol/times";
+import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { leaderDeath } from "./agents/failures.ts";
 import { Fleet } from "./agents/fleet.ts";
 import { requireOpenFiles } from "./agents/meters.ts";

@@ -9,7 +9,7 @@ import { closeSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseArgs } from "node:util";
-import { filesOf } from "@aether/core/internal/backup/thing-files";
+import { filesOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { registry } from "@aether/core/internal/registry";
 import type { Entry } from "@aether/raft/internal/types";
 import { Kind } from "@aether/raft/internal/types";

@@ -1,5 +1,5 @@
 /** The shipped agent, with a record of its dials and leases, and a connection that can be cut. */
-import type { Link } from "@aether/core/internal/agent-protocol/frames";
+import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Agent } from "@aether/node/internal/agent/agent";
 import { makeDial } from "@aether/node/internal/agent/dial";
 import type { AgentIdentity, AgentPorts, Orders } from "@aether/node/internal/agent/ports";

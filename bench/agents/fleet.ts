@@ -1,9 +1,9 @@
 /** A cluster, its agents, and an operator's connection to it. */
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
-import { leaseMs } from "@aether/core/internal/agent-protocol/times";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
-import { agents, type AgentRow } from "@aether/core/internal/agent/state";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { leaseMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import { makeKey, makeToken } from "@aether/node/internal/agent/keys";

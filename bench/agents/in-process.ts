@@ -1,11 +1,11 @@
 /** `node --expose-gc in-process.ts AGENTS HEARTBEATS`: scripted agents at two hubs and the leader's controllers. Prints one line of JSON. */
-import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import type { AgentFrame } from "@aether/core/internal/agent-protocol/frames";
-import { beatMs, relayMs } from "@aether/core/internal/agent-protocol/times";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
-import { JoinAgent, LabelAgent, ReportAgent } from "@aether/core/internal/agent/commands";
-import { currentGeneration } from "@aether/core/internal/generation/state";
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import type { AgentFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { beatMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { JoinAgent, LabelAgent, ReportAgent } from "@aether/core/internal/cluster/agent/commands";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import { secretHash } from "@aether/node/internal/agent/keys";
 import type { Accepted } from "@aether/node/internal/sessions/hub";
 import type { AgentCertificate } from "@aether/node/internal/sessions/ports";

@@ -1,5 +1,5 @@
 /** The telemetry of a bare-metal server. A virtual machine's is smaller: it has no temperatures and no wear. */
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 
 const stall = { avg10: 1.25, avg60: 0.87, avg300: 0.41 };
 const pressure = { some: stall, full: stall };

@@ -3,7 +3,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
-import { beatMs } from "@aether/core/internal/agent-protocol/times";
+import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { serverTls } from "@aether/node/internal/identity/tls";
 import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
 import { eventually, freePort, type ClusterHarness } from "@aether/node/internal/testing/cluster-harness";

@@ -1,5 +1,5 @@
 /** The figures of agents as markdown. Pure. */
-import { beatMs } from "@aether/core/internal/agent-protocol/times";
+import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { highest, lowest, median } from "../statistics.ts";
 import { fixed, markdown, whole } from "../markdown.ts";
 import { targetsTable } from "../goals.ts";

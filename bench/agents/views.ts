@@ -1,5 +1,5 @@
 /** From a change of an agent's label until the agent acts on a view that has it. */
-import { LabelAgent } from "@aether/core/internal/agent/commands";
+import { LabelAgent } from "@aether/core/internal/cluster/agent/commands";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { pause } from "../stage.ts";
 import type { ViewTimes } from "./figures.ts";

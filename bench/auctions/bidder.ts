@@ -1,9 +1,16 @@
 /** A node that bids by the real formula and runs nothing: it reports each placement as running at once. It keeps its own books. */
-import { bidTopic, noReservation, plus, type Amounts, type Announcement, type Offer } from "@aether/core/internal/bid/protocol";
-import { answerOf } from "@aether/core/internal/bid/score";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { PlacementReport } from "@aether/core/internal/placement/report";
-import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import {
+  bidTopic,
+  noReservation,
+  plus,
+  type Amounts,
+  type Announcement,
+  type Offer,
+} from "@aether/core/internal/workloads/bid/protocol";
+import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { AgentPorts, Orders, Work } from "@aether/node/internal/agent/ports";
 
 const offer: Offer = {

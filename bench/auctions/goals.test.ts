@@ -1,4 +1,4 @@
-import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { assignmentOf } from "@aether/node/internal/agent/runtime/testing/task";
 import { emptyView } from "@aether/node/internal/agent/view";
 import { expect, it } from "vitest";

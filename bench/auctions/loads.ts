@@ -1,9 +1,9 @@
 /** The loads of the part `auctions`. Each ends in bounded time, and says what it has not got by then. */
-import type { AuctionWon } from "@aether/core/internal/auction/events";
-import { SetPool } from "@aether/core/internal/pool/commands";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import type { WorkloadsAnswer } from "@aether/core/internal/scheduler/routes";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import type { AuctionWon } from "@aether/core/internal/workloads/auction/events";
+import { SetPool } from "@aether/core/internal/workloads/pool/commands";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import type { WorkloadsAnswer } from "@aether/core/internal/workloads/scheduler/routes";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Latency } from "../agents/figures.ts";
 import { latency, spentOn } from "../agents/meters.ts";
 import type { Probe } from "../load.ts";

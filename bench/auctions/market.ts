@@ -1,9 +1,9 @@
 /** A fleet of bidders: declares workloads, waits for their placements, and reads what the log holds of them. */
 import type { AuditAnswer } from "@aether/core/internal/api/log-routes";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
-import { DeclareWorkload } from "@aether/core/internal/workload/commands";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import type { TlsMaterial } from "@aether/node/internal/identity/tls";
 import { Kind } from "@aether/raft/internal/types";
 import { decodeEntry } from "@aether/store/internal/events/entry-codec";

@@ -1,5 +1,5 @@
 /** The figures of auctions as markdown, and the goals judged from them. Pure. */
-import { windowMs } from "@aether/core/internal/bid/protocol";
+import { windowMs } from "@aether/core/internal/workloads/bid/protocol";
 import { atLeast, atMost, targetsTable, type TargetRow } from "../goals.ts";
 import { highest, median, sum } from "../statistics.ts";
 import { fixed, markdown, range, whole } from "../markdown.ts";

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { hostOf, type Site } from "@aether/cli/internal/deploy/testing/site";
-import type { RoutingShown } from "@aether/core/internal/routing/routes";
+import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
 import { freePort, get } from "@aether/node/internal/agent/entrance/testing/instance";
 import { processOf } from "@aether/node/internal/agent/runtime/processes";
 import { namesIn, textIn } from "@aether/node/internal/agent/telemetry/reading";

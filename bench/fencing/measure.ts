@@ -1,13 +1,13 @@
 /** The part `fencing`. The method is in docs/speed.md. */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beatMs } from "@aether/core/internal/agent-protocol/times";
-import { LabelAgent } from "@aether/core/internal/agent/commands";
-import { SetFenceLevels } from "@aether/core/internal/fencing/commands";
-import { SetPool } from "@aether/core/internal/pool/commands";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import { MiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { DeclareWorkload } from "@aether/core/internal/workload/commands";
+import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { LabelAgent } from "@aether/core/internal/cluster/agent/commands";
+import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
+import { SetPool } from "@aether/core/internal/workloads/pool/commands";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { sendSignal } from "@aether/node/internal/agent/runtime/processes";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/internal/chaos/workloads/local-cluster";

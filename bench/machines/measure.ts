@@ -1,9 +1,9 @@
 /** The part `machines`: simulated boxes go from their first call to active, on the real protocol. The method is in docs/speed.md. */
 import { hash } from "node:crypto";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
-import { fleetIn } from "@aether/core/internal/fleet-file/testing/files";
-import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
-import { slotsSetting } from "@aether/core/internal/machine/limits";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
+import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
+import { slotsSetting } from "@aether/core/internal/metal/machine/limits";
 import { makeDial } from "@aether/node/internal/agent/dial";
 import { makeToken } from "@aether/node/internal/agent/keys";
 import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/installs/testing/fake-installer";

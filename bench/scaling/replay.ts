@@ -1,11 +1,11 @@
 /** Traces of load, replayed second by second through the code that the leader runs. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { Autoscaler } from "@aether/core/internal/scaling/autoscaler";
-import { loadForecaster } from "@aether/core/internal/scaling/forecast";
-import { History, historyMinutes } from "@aether/core/internal/scaling/history";
-import { policyDefaults } from "@aether/core/internal/scaling/policy";
-import { hourlyBursts } from "@aether/core/internal/scaling/testing/synthetic-load";
+import { Autoscaler } from "@aether/core/internal/delivery/scaling/autoscaler";
+import { loadForecaster } from "@aether/core/internal/delivery/scaling/forecast";
+import { History, historyMinutes } from "@aether/core/internal/delivery/scaling/history";
+import { policyDefaults } from "@aether/core/internal/delivery/scaling/policy";
+import { hourlyBursts } from "@aether/core/internal/delivery/scaling/testing/synthetic-load";
 import { shippedModel } from "@aether/node/internal/scaling/shipped-model";
 import { sum } from "../statistics.ts";
 import type { Replayed, TraceReplay } from "./tables.ts";

@@ -1,6 +1,6 @@
 /** The part `secrets`: the shipped agent starts workloads with ten secrets of the cluster and with none, in turns. */
-import { MiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { StopWorkload } from "@aether/core/internal/workload/commands";
+import { MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { StopWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { Fleet } from "../agents/fleet.ts";
 import { startShippedAgent, type ShippedAgent } from "../agents/shipped-agent.ts";
 import { ask } from "../member-http.ts";

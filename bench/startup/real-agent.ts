@@ -1,5 +1,5 @@
 /** The shipped agent in a process of its own, on a real cluster, is given 100 workloads. */
-import { MiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { Fleet } from "../agents/fleet.ts";
 import { startShippedAgent, type ShippedAgent } from "../agents/shipped-agent.ts";

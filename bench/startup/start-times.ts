@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, watch } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { PlacementReport } from "@aether/core/internal/placement/report";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { bootClock } from "@aether/node/internal/agent/boot-clock";
 import { NodeWork } from "@aether/node/internal/agent/node-work";
 import { endWork } from "@aether/node/internal/agent/resources/end-work";

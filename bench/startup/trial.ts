@@ -1,7 +1,7 @@
 /** `node trial.ts KIND ROUNDS MS FOLDER`: the start times of one kind, with the images in FOLDER. Prints one line of JSON. */
 import { execSync } from "node:child_process";
 import { join } from "node:path";
-import { MiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { pidFile } from "@aether/node/internal/agent/runtime/container/podman";
 import { textIn } from "@aether/node/internal/agent/telemetry/reading";
 import { startTimes, type Trial } from "./start-times.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { keptMeasureNames, roundMs } from "@aether/core/internal/telemetry/measures";
+import { keptMeasureNames, roundMs } from "@aether/core/internal/monitoring/telemetry/measures";
 import { growthLeft } from "@aether/node/internal/process/spare-disk";
 import { Collector } from "@aether/node/internal/telemetry/collector";
 import { History, resolutions } from "@aether/node/internal/telemetry/history";

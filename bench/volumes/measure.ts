@@ -8,7 +8,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Operator } from "@aether/cli/internal/testing/operator";
-import type { JobShown } from "@aether/core/internal/volume-backup/shapes";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { say, type Stage } from "../stage.ts";
 import type { VolumesData } from "./tables.ts";

@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";

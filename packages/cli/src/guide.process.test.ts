@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { expect, it, onTestFinished } from "vitest";
 import { CloudStage } from "./testing/cloud-stage.ts";
 import { hetzner } from "./testing/cloud-vendors.ts";

@@ -14,7 +14,7 @@ import { makeHttpTransport } from "@aether/cloud/internal/http/http-transport";
 import { exchange } from "@aether/cloud/internal/http/outbound";
 import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
 import { VaultClient } from "@aether/cloud/internal/secrets/vault";
-import { message } from "@aether/core/internal/receiver/testing/samples";
+import { message } from "@aether/core/internal/monitoring/receiver/testing/samples";
 import { deliver } from "@aether/node/internal/alerts/deliver";
 import { obtainCertificate } from "@aether/node/internal/certificates/acme";
 import { discover } from "@aether/node/internal/login/provider-client";

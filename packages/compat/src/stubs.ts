@@ -7,7 +7,7 @@ type Table = Readonly<Record<string, string>>;
 const packages = join(import.meta.dirname, "../..");
 const readTable = (path: string): Table => JSON.parse(readFileSync(join(packages, path), "utf8"));
 
-/** "core/volume/state" is the file core/src/volume/state.ts, and its stub core/.compat/volume/state.ts. */
+/** "core/volume/state" is the file core/src/storage/volume/state.ts, and its stub core/.compat/volume/state.ts. */
 const fileIn = (folder: string, module: string): string => join(packages, `${module.replace("/", `/${folder}/`)}.ts`);
 
 /** Where an export is now, as "MODULE#NAME": by its own line, else its module's adapter or line, else the longest moved prefix. */

@@ -1,11 +1,11 @@
-import { featureLevel } from "./cluster/feature-level.ts";
+import { featureLevel } from "./cluster/cluster/feature-level.ts";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isRejection, reasons } from "./kernel/command.ts";
 import { makePlainWorld } from "./kernel/plain-world.ts";
 import { makeRegistry } from "./kernel/registry.ts";
-import type { NodeRow } from "./node/state.ts";
-import { dutyTransitions, isContactEvent } from "./node/transitions.ts";
+import type { NodeRow } from "./cluster/member/state.ts";
+import { dutyTransitions, isContactEvent } from "./cluster/member/transitions.ts";
 import { registry } from "./registry.ts";
 import { readyCluster, RulesBench } from "./testing/rules-bench.ts";
 import { actorOf, story } from "./testing/rules-stories.ts";

@@ -1,5 +1,5 @@
 /** The profile `agents`. Leases take half a minute to run out, so these runs last minutes, and members tick and fail more slowly. */
-import { drift } from "@aether/core/internal/agent-protocol/times";
+import { drift } from "@aether/core/internal/cluster/agent-protocol/times";
 import { makeStream } from "./world/stream.ts";
 
 export const agentFaultKinds = ["agentCrash", "agentPause", "agentCut", "agentDisk", "agentCopy", "oldEpoch", "revoke"] as const;

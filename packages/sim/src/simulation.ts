@@ -3,7 +3,7 @@
  * Then the faults end for a part of the nodes that holds a quorum, the others freeze, and that part must work again within
  * a bounded time (liveness). Then all come back, must agree, and the clients' histories are judged.
  */
-import type { NodeRow } from "@aether/core/internal/node/state";
+import type { NodeRow } from "@aether/core/internal/cluster/member/state";
 import type { NodeId } from "@aether/raft/internal/types";
 import { firstEntry } from "@aether/store/internal/log/start";
 import { rowsOf } from "./checks/restores.ts";

@@ -1,8 +1,8 @@
 /** Which placements of a workload a command means. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ServiceShown } from "@aether/core/internal/application/shapes";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
-import { slotOf } from "@aether/core/internal/workload-spec/storage";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { slotOf } from "@aether/core/internal/workloads/spec/storage";
 import type { Api } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";

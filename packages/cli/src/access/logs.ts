@@ -1,6 +1,6 @@
 /** `aether logs`: one stream for each placement. To follow, it watches the workload for new placements and resumes streams that break. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { connect, type Connection } from "../context/connection.ts";
 import { withStaleReads } from "../context/stale-reads.ts";
 import { readWorkload } from "../placement/read.ts";

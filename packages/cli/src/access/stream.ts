@@ -1,9 +1,9 @@
 /** The client's side of a stream to an instance (docs/internals/streams.md). */
 import type { Readable } from "node:stream";
-import type { AccessRequest, LogsRequest } from "@aether/core/internal/access/routes";
+import type { AccessRequest, LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { reasons, reject } from "@aether/core/internal/kernel/command";
-import type { InstanceShown } from "@aether/core/internal/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { hopOptions, type LogPosition } from "@aether/node/internal/agent/streams/hop";
 import { channels, StreamEnd } from "@aether/node/internal/agent/streams/stream-end";
 import { openHop } from "@aether/node/internal/client/open-hop";

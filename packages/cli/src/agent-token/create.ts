@@ -1,6 +1,6 @@
 /** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
 import { randomUUID } from "node:crypto";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { makeToken } from "@aether/node/internal/agent/keys";

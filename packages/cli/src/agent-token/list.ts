@@ -1,4 +1,4 @@
-import type { TokenAnswer } from "@aether/core/internal/agent-token/routes";
+import type { TokenAnswer } from "@aether/core/internal/cluster/agent-token/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { labelsText, limitsText } from "../node/profile.ts";

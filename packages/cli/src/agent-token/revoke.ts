@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { parseToken, tokenIdOf } from "@aether/core/internal/agent-protocol/token";
+import { parseToken, tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { secretHash } from "@aether/node/internal/agent/keys";
 import type { Written } from "../context/api.ts";

@@ -1,9 +1,9 @@
 /** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { GenerationAnswer } from "@aether/core/internal/generation/routes";
-import { someOf } from "@aether/core/internal/alert/names";
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
+import type { GenerationAnswer } from "@aether/core/internal/cluster/generation/routes";
+import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { allItems } from "../context/list-items.ts";
 import { volumesRoute } from "../placement/volumes.ts";
 import type { Run } from "../shell/command.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
 import { nameOfHost } from "@aether/node/internal/agent/join-settings";
 import { makeToken } from "@aether/node/internal/agent/keys";

@@ -1,7 +1,7 @@
 /** `aether agent join`: the command itself joins, so a refusal leaves nothing running. Then it starts the daemon. */
 import { existsSync } from "node:fs";
-import type { Token } from "@aether/core/internal/agent-protocol/token";
-import { dutyWord } from "@aether/core/internal/node/transitions";
+import type { Token } from "@aether/core/internal/cluster/agent-protocol/token";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
 import { shellWord } from "@aether/node/internal/agent/host";
 import { isFinal } from "@aether/node/internal/agent/join";

@@ -1,7 +1,7 @@
 /** `aether agent leave`: the daemon tells the cluster, because it also ends the node's work. One that is stopped is started for that. */
 import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
-import { takesRoomOn } from "@aether/core/internal/volume/order";
+import { takesRoomOn } from "@aether/core/internal/storage/volume/order";
 import { askAgent } from "@aether/node/internal/agent/control";
 import { AgentFault } from "@aether/node/internal/agent/host";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";

@@ -1,5 +1,5 @@
 /** `aether agent status`: what the folder and the running agent say. It asks no member. */
-import { dutyWord } from "@aether/core/internal/node/transitions";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { exit } from "../shell/failure.ts";

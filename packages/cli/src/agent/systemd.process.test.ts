@@ -1,7 +1,7 @@
 /** An agent under a real systemd. The member is on the same machine. The tests build on each other. */
 import { join } from "node:path";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { moduleFiles } from "@aether/node/internal/release/modules";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { agentUnitText } from "./systemd.ts";

@@ -1,6 +1,6 @@
 /** `aether alert list|show|history|ack` and `aether alert silence …`. */
 import { randomUUID } from "node:crypto";
-import { alertsLevel, asPattern, matches, someOf } from "@aether/core/internal/alert/names";
+import { alertsLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
 import type {
   AlertDetail,
   AlertHistory,
@@ -9,9 +9,9 @@ import type {
   EpisodeShown,
   SilenceList,
   SilenceShown,
-} from "@aether/core/internal/alert/shapes";
+} from "@aether/core/internal/monitoring/alert/shapes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { spanText } from "@aether/core/internal/text/span-text";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import type { Api, MemberAnswer, Written } from "../context/api.ts";
 import type { Invocation } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";

@@ -1,5 +1,5 @@
 /** Typed lines against the product's routes and rules, without a server. */
-import { AlertBench, minutes } from "@aether/core/internal/alert-judge/testing/alert-bench";
+import { AlertBench, minutes } from "@aether/core/internal/monitoring/alert-evaluation/testing/alert-bench";
 import { allRoutes } from "@aether/core/internal/api/routes";
 import type { Command, Rejection } from "@aether/core/internal/kernel/command";
 import {
@@ -7,9 +7,9 @@ import {
   NotificationOrdered,
   ReceiverTested,
   ReceiverTestRequested,
-} from "@aether/core/internal/receiver/events";
-import { SetReceiver } from "@aether/core/internal/receiver/commands";
-import { spec } from "@aether/core/internal/receiver/testing/samples";
+} from "@aether/core/internal/monitoring/receiver/events";
+import { SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
+import { spec } from "@aether/core/internal/monitoring/receiver/testing/samples";
 import { beforeEach, expect, it } from "vitest";
 import { commands, groups } from "../commands.ts";
 import type { Api } from "../context/api.ts";

@@ -1,5 +1,5 @@
 /** `aether health` and `aether alert …`, as data. */
-import { measureNames } from "@aether/core/internal/telemetry/measures";
+import { measureNames } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { CommandSpec, Flag, Group } from "../shell/command.ts";
 import { allOutputs, reason, tableAndJson, timeout } from "../shell/flags.ts";
 import { stale } from "../shell/stale.ts";

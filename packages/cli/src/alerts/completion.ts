@@ -1,7 +1,7 @@
-import type { AlertList } from "@aether/core/internal/alert/shapes";
-import type { RuleList } from "@aether/core/internal/alert-rule/routes";
+import type { AlertList } from "@aether/core/internal/monitoring/alert/shapes";
+import type { RuleList } from "@aether/core/internal/monitoring/alert-rule/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ReceiverList } from "@aether/core/internal/receiver/routes";
+import type { ReceiverList } from "@aether/core/internal/monitoring/receiver/routes";
 import { connect } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
 import type { Shell } from "../shell/shell.ts";

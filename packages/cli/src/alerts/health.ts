@@ -1,10 +1,10 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { alertsLevel } from "@aether/core/internal/alert/names";
+import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Reason, Verdict } from "@aether/core/internal/health/shapes";
-import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/internal/health/wording";
-import { downFinding } from "@aether/core/internal/node/conditions";
+import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
+import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/internal/monitoring/health/wording";
+import { downFinding } from "@aether/core/internal/cluster/member/conditions";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../context/https-api.ts";
 import { staleNote } from "../context/stale-reads.ts";

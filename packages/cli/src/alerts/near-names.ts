@@ -1,8 +1,8 @@
 /** "Did you mean" for the names of rules and receivers. */
-import { ruleOf } from "@aether/core/internal/alert/names";
-import type { RuleList } from "@aether/core/internal/alert-rule/routes";
+import { ruleOf } from "@aether/core/internal/monitoring/alert/names";
+import type { RuleList } from "@aether/core/internal/monitoring/alert-rule/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ReceiverList } from "@aether/core/internal/receiver/routes";
+import type { ReceiverList } from "@aether/core/internal/monitoring/receiver/routes";
 import type { Api } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { suggest } from "../shell/suggest.ts";

@@ -1,12 +1,12 @@
 /** `aether alert receiver …` and `aether alert receiver test`. */
 import { randomUUID, X509Certificate } from "node:crypto";
 import type * as Schema from "effect/Schema";
-import { RuleName } from "@aether/core/internal/alert/events";
-import { asPattern } from "@aether/core/internal/alert/names";
+import { RuleName } from "@aether/core/internal/monitoring/alert/events";
+import { asPattern } from "@aether/core/internal/monitoring/alert/names";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ReceiverList, ReceiverShown } from "@aether/core/internal/receiver/routes";
-import { ReceiverSpec, Target } from "@aether/core/internal/receiver/target";
-import { spanText } from "@aether/core/internal/text/span-text";
+import type { ReceiverList, ReceiverShown } from "@aether/core/internal/monitoring/receiver/routes";
+import { ReceiverSpec, Target } from "@aether/core/internal/monitoring/receiver/target";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import type { Api, Written } from "../context/api.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";

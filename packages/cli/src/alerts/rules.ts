@@ -1,14 +1,14 @@
 /** `aether alert rule list|set|remove`. */
 import { randomUUID } from "node:crypto";
-import { RuleName } from "@aether/core/internal/alert/events";
-import type { RuleSettings } from "@aether/core/internal/alert-rule/events";
-import { kinds, settingsOfKind } from "@aether/core/internal/alert-rule/kinds";
-import type { RuleList, RuleShown } from "@aether/core/internal/alert-rule/routes";
-import { isPercent } from "@aether/core/internal/alert-rule/wording";
+import { RuleName } from "@aether/core/internal/monitoring/alert/events";
+import type { RuleSettings } from "@aether/core/internal/monitoring/alert-rule/events";
+import { kinds, settingsOfKind } from "@aether/core/internal/monitoring/alert-rule/kinds";
+import type { RuleList, RuleShown } from "@aether/core/internal/monitoring/alert-rule/routes";
+import { isPercent } from "@aether/core/internal/monitoring/alert-rule/wording";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { thresholdOf } from "@aether/core/internal/setting/thresholds";
-import { measureNames } from "@aether/core/internal/telemetry/measures";
-import { spanText } from "@aether/core/internal/text/span-text";
+import { thresholdOf } from "@aether/core/internal/cluster/setting/thresholds";
+import { measureNames } from "@aether/core/internal/monitoring/telemetry/measures";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import type { Api, Written } from "../context/api.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";

@@ -1,4 +1,4 @@
-import { scopeKinds, scopePattern } from "@aether/core/internal/threshold/scope";
+import { scopeKinds, scopePattern } from "@aether/core/internal/monitoring/threshold/scope";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 

@@ -1,4 +1,4 @@
-import { alertsLevel } from "@aether/core/internal/alert/names";
+import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
 import type { Api } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,10 +1,10 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { ConfigureCluster } from "@aether/core/internal/cluster/commands";
+import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
 import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
-import { ClusterConfigured } from "@aether/core/internal/cluster/events";
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { changeOf, type Difference } from "@aether/core/internal/config/changes";
 import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { ClusterAnswer, MemberAnswer, Written } from "../context/api.ts";

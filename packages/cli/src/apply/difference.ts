@@ -2,7 +2,7 @@
 import { compareConfigurations, type Change, type Difference } from "@aether/core/internal/config/changes";
 import { withMemberRoles } from "@aether/core/internal/config/member-roles";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
-import { configurationInForce } from "@aether/core/internal/cluster-rules/configure";
+import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
 import type { ClusterAnswer } from "../context/api.ts";
 import { renderTable } from "../shell/table.ts";
 

@@ -1,5 +1,5 @@
 /** A change of `[members]` in a running cluster. On machines the members act on it by themselves. */
-import { isMemberName } from "@aether/core/internal/agent/state";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { Difference } from "@aether/core/internal/config/changes";
 import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
 import type { ClusterAnswer } from "../context/api.ts";

@@ -15,9 +15,9 @@ import {
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { memberSource, type MemberAccess } from "@aether/node/internal/agent/artifact-cache";
 import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
 import { mountSmallDisk, whyNoSmallDisk } from "@aether/node/internal/testing/small-disk";

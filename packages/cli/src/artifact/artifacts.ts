@@ -2,8 +2,8 @@
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/internal/artifact/names";
-import type { ArtifactShown } from "@aether/core/internal/artifact/routes";
+import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/internal/workloads/artifact/names";
+import type { ArtifactShown } from "@aether/core/internal/workloads/artifact/routes";
 import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/artifact-folder";
 import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";

@@ -14,9 +14,9 @@ import {
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { zstdCompressSync } from "node:zlib";
-import { tagOfFile } from "@aether/core/internal/artifact/names";
-import { parseWorkloadFile } from "@aether/core/internal/workload-file/parse";
-import { toSpec } from "@aether/core/internal/workload-file/to-spec";
+import { tagOfFile } from "@aether/core/internal/workloads/artifact/names";
+import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { EntryGuard, unpackLimits, type Entry } from "@aether/node/internal/agent/archive/entries";
 import { readArchive } from "@aether/node/internal/agent/archive/read";
 import { unpack } from "@aether/node/internal/agent/archive/unpack";

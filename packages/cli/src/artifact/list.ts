@@ -1,7 +1,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Tag } from "@aether/core/internal/artifact/events";
-import { shortDigest } from "@aether/core/internal/artifact/names";
-import type { ArtifactSummary } from "@aether/core/internal/artifact/routes";
+import type { Tag } from "@aether/core/internal/workloads/artifact/events";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import type { ArtifactSummary } from "@aether/core/internal/workloads/artifact/routes";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { bytesText } from "../node/profile.ts";
 import { withAgents } from "../node/with-agents.ts";

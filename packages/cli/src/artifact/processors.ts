@@ -1,5 +1,5 @@
-import type { Sample } from "@aether/core/internal/agent/routes";
-import { samplesMax } from "@aether/core/internal/agent/sample-limit";
+import type { Sample } from "@aether/core/internal/cluster/agent/routes";
+import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api } from "../context/api.ts";
 import { readActiveAgents } from "../node/roster.ts";

@@ -1,8 +1,8 @@
 /** Refuses an artifact that no node could run, while the user still has the file in hand. */
 import { createReadStream } from "node:fs";
 import { posix } from "node:path";
-import { isArchive, isPackedFolder } from "@aether/core/internal/workload-spec/archives";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { isArchive, isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { UnfitArchive } from "@aether/node/internal/agent/archive/entries";
 import { usage, type Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

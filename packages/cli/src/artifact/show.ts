@@ -1,6 +1,6 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { tagText } from "@aether/core/internal/artifact/names";
-import type { ArtifactShown, Copy } from "@aether/core/internal/artifact/routes";
+import { tagText } from "@aether/core/internal/workloads/artifact/names";
+import type { ArtifactShown, Copy } from "@aether/core/internal/workloads/artifact/routes";
 import { bytesText } from "../node/profile.ts";
 import { withAgents } from "../node/with-agents.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,6 +1,6 @@
 /** The client's side of an upload (docs/internals/artifacts.md). */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Copy, Upload, UploadRequest } from "@aether/core/internal/artifact/routes";
+import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
 import type { Api } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,4 +1,4 @@
-import { shortDigest, tagNamePattern, tagText, tagWord } from "@aether/core/internal/artifact/names";
+import { shortDigest, tagNamePattern, tagText, tagWord } from "@aether/core/internal/workloads/artifact/names";
 import { bytesText } from "../node/profile.ts";
 import { withAgents } from "../node/with-agents.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,5 +1,5 @@
 /** What a restore would change, or what differs between two commits, for people. */
-import { shortDigest } from "@aether/core/internal/artifact/names";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import type { RestorePlan } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { printable } from "../shell/printable.ts";

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { LooseEnd } from "@aether/core/internal/restore-report/goes-on";
+import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
 import type { RestorePlan, RestoreAnswer } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { confirm } from "../shell/confirm.ts";

@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { RequestBackup } from "@aether/core/internal/backup-job/commands";
+import { RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
 import type { BackupTaken, Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { counted } from "../shell/counted.ts";

@@ -5,7 +5,7 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { secretPathOf, clusterFileTemplate } from "@aether/core/internal/config/template";
 import { clusterName, type Provider } from "@aether/core/internal/kernel/grammar";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { fileDefault, secretsFolder } from "../home/home.ts";
 import { entryOf } from "../hosts/placement.ts";
 import type { Run } from "../shell/command.ts";

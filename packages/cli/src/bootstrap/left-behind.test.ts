@@ -1,5 +1,5 @@
-import { defaultProfile } from "@aether/core/internal/agent-token/profile";
-import { defaultSettings, type EntranceSettings } from "@aether/core/internal/entrance/settings";
+import { defaultProfile } from "@aether/core/internal/kernel/labels";
+import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { expect, it } from "vitest";
 import { looseEndsOf } from "../repository/loose-ends.ts";
 import { commands, groups } from "../commands.ts";

@@ -1,15 +1,15 @@
 /** What the cluster of a backup had and a new one lacks, each with the command that brings it back. */
-import type { Profile } from "@aether/core/internal/agent-token/profile";
-import type { Desired } from "@aether/core/internal/agent/events";
-import { isBoundAgent } from "@aether/core/internal/agent/restore";
-import { isMemberName } from "@aether/core/internal/agent/state";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
-import { defaultSettings, type EntranceSettings } from "@aether/core/internal/entrance/settings";
-import { isMachineDrain, isRebootDrain } from "@aether/core/internal/node/borrowed-drain";
-import type { LooseEnd } from "@aether/core/internal/restore-report/goes-on";
-import { quoted } from "@aether/core/internal/text/shell-quote";
-import { writerOf, type VolumeRow } from "@aether/core/internal/volume/state";
-import { isShared } from "@aether/core/internal/workload-spec/storage";
+import type { Profile } from "@aether/core/internal/kernel/labels";
+import type { Desired } from "@aether/core/internal/cluster/agent/events";
+import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { isMachineDrain, isRebootDrain } from "@aether/core/internal/cluster/member/borrowed-drain";
+import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { writerOf, type VolumeRow } from "@aether/core/internal/storage/volume/state";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { timeFlags } from "../routes/entrance-settings.ts";
 import { counted } from "../shell/counted.ts";
 

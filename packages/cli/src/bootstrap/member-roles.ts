@@ -3,7 +3,7 @@ import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import type { ClusterAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";

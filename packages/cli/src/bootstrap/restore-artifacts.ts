@@ -1,8 +1,8 @@
 /** Brings the bytes of a backup's artifacts into a new cluster, which has their rows already. */
 import { dirname } from "node:path";
-import { tagText } from "@aether/core/internal/artifact/names";
-import { isDesiredArtifact } from "@aether/core/internal/artifact/restore";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { tagText } from "@aether/core/internal/workloads/artifact/names";
+import { isDesiredArtifact } from "@aether/core/internal/workloads/artifact/restore";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { ArtifactFolder, inParts, partsOfFile } from "@aether/node/internal/agent/artifact-folder";
 import { remoteSource, type SizedArtifact } from "@aether/node/internal/artifacts/remote";
 import type { Remote } from "@aether/store/internal/git/remote";

@@ -1,7 +1,7 @@
 /** Step 12: ready means that it was seen to work, on every member. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { MarkClusterReady } from "@aether/core/internal/cluster/commands";
-import { dutyWord } from "@aether/core/internal/node/transitions";
+import { MarkClusterReady } from "@aether/core/internal/cluster/cluster/commands";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import type { MemberAnswer, NodesAnswer } from "../context/api.ts";
 import { compareDigests } from "../members/members.ts";
 import { counted } from "../shell/counted.ts";

@@ -1,12 +1,12 @@
 /** `aether chassis set|remove` and `aether chassis vlan add|remove`. */
 import { randomUUID } from "node:crypto";
 import * as Schema from "effect/Schema";
-import { GroupName } from "@aether/core/internal/agent-token/profile";
+import { GroupName } from "@aether/core/internal/kernel/labels";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { Manager, Slot, Vlan, Vlans } from "@aether/core/internal/chassis/events";
-import { parseRanges, rangesText } from "@aether/core/internal/chassis/ranges";
-import type { ChassisShown } from "@aether/core/internal/chassis/routes";
-import type { TenantShown } from "@aether/core/internal/scheduler/tenant-routes";
+import { Manager, Slot, Vlan, Vlans } from "@aether/core/internal/fencing/chassis/events";
+import { parseRanges, rangesText } from "@aether/core/internal/fencing/chassis/ranges";
+import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
+import type { TenantShown } from "@aether/core/internal/workloads/scheduler/tenant-routes";
 import type { Api, Written } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { plainFingerprint, readCertificates } from "../fence/trust.ts";

@@ -1,8 +1,8 @@
 /** `aether chassis list|show`. */
-import { GroupName } from "@aether/core/internal/agent-token/profile";
+import { GroupName } from "@aether/core/internal/kernel/labels";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { rangesText } from "@aether/core/internal/chassis/ranges";
-import type { ChassisShown } from "@aether/core/internal/chassis/routes";
+import { rangesText } from "@aether/core/internal/fencing/chassis/ranges";
+import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
 import type { Api } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,10 +1,10 @@
 /** `aether cluster scale --agents` in a cloud: the leader makes and removes the machines, and this follows the log. */
 import { zonesOf } from "@aether/cloud/internal/contract/machine";
-import { agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
-import { RetryInstance } from "@aether/core/internal/instance/commands";
-import { mayLive } from "@aether/core/internal/instance/transitions";
+import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
+import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import type { ClusterAnswer, InstanceAnswer, InstancesAnswer } from "../context/api.ts";
 import { writeJournal } from "../home/journal.ts";
 import { cloudProvider } from "../provider/cloud-provider.ts";

@@ -1,5 +1,5 @@
 /** Steps 5 to 7 and 11 of a bootstrap whose nodes are machines in a cloud. */
-import { AdoptInstance } from "@aether/core/internal/instance/commands";
+import { AdoptInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { make as redact } from "effect/Redacted";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { forwardedEnv } from "@aether/cloud/internal/contract/forwarded-env";

@@ -1,5 +1,5 @@
 /** What `aether cluster status` says about the machines of a cluster in a cloud, when there is something to say. */
-import { mayLive } from "@aether/core/internal/instance/transitions";
+import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import type { InstanceAnswer, InstancesAnswer } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { printable } from "../shell/printable.ts";

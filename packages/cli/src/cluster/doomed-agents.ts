@@ -1,6 +1,6 @@
 /** What `aether cluster destroy` learns of the agents, if a member still answers. */
-import type { ManagedAgentsAnswer } from "@aether/core/internal/instance/managed-agent-routes";
-import { isMemberName } from "@aether/core/internal/agent/state";
+import type { ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
 import { connectContext } from "../context/connection.ts";

@@ -1,6 +1,6 @@
 /** The entrances' load balancers, which `aether cluster destroy` empties. Only the cluster's log names them. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { connectContext } from "../context/connection.ts";
 import { contextOfCluster, readContexts } from "../context/contexts.ts";
 import { Failure } from "../shell/failure.ts";

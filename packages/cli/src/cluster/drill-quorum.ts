@@ -1,6 +1,6 @@
 /** `aether cluster drill quorum`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { QuorumDrill } from "@aether/core/internal/fence/drill";
+import type { QuorumDrill } from "@aether/core/internal/fencing/fence/drill";
 import { withFeature } from "../context/with-feature.ts";
 import type { Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";

@@ -1,5 +1,5 @@
 /** The lines of `aether cluster status` about replicas that can be promoted, and that the leader has not promoted by itself. */
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { orNull } from "../placement/read.ts";

@@ -1,9 +1,9 @@
 /** `aether cluster scale --agents`. It works from the rows that it finds, so the next run finishes one that was interrupted. */
-import { managedAgentsMax, ScaleAgents, UndrainAgent } from "@aether/core/internal/agent/commands";
-import type { ScaleAgentsAnswer } from "@aether/core/internal/agent/join";
-import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/instance/managed-agent-routes";
-import { isMemberName } from "@aether/core/internal/agent/state";
-import { isDrained } from "@aether/core/internal/agent/transitions";
+import { managedAgentsMax, ScaleAgents, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import type { ScaleAgentsAnswer } from "@aether/core/internal/cluster/agent/join";
+import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
+import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ClusterAnswer } from "../context/api.ts";
 import { byNodeName } from "../members/members.ts";

@@ -2,12 +2,12 @@
  * `aether cluster scale`. The desired size is committed first; then this command makes it so, one node at a time, from what it finds:
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
-import { agentLevelFirst } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { ForgetNode } from "@aether/core/internal/node/commands";
+import { ForgetNode } from "@aether/core/internal/cluster/member/commands";
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
-import type { ScaleAnswer } from "@aether/core/internal/cluster-rules/decide";
+import type { ScaleAnswer } from "@aether/core/internal/cluster/cluster/decide";
 import { isCloud, sizeMax, type Provider } from "@aether/core/internal/kernel/grammar";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { chooseAddresses, contextFor } from "../provision/identity.ts";

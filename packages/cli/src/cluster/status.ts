@@ -1,9 +1,9 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DisruptionShown } from "@aether/core/internal/disruption-rules/routes";
-import type { FenceShown } from "@aether/core/internal/fence/shapes";
-import { dutyWord } from "@aether/core/internal/node/transitions";
-import type { RotationShown } from "@aether/core/internal/rotation/routes";
-import { isRunning } from "@aether/core/internal/rotation/transitions";
+import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
+import { isRunning } from "@aether/core/internal/identity/rotation/transitions";
 import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";

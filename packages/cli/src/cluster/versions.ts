@@ -1,8 +1,8 @@
 /** Which versions the members run, and what an upgrade waits for: a part of `aether cluster status`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { UpgradeAnswer } from "@aether/core/internal/upgrade/routes";
-import type { UpgradeRow } from "@aether/core/internal/upgrade/state";
-import { settledDayMs, versionOf } from "@aether/core/internal/upgrade/versions";
+import type { UpgradeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
+import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
+import { settledDayMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Api } from "../context/api.ts";
 import { Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

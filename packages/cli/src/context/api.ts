@@ -1,14 +1,14 @@
 /** The cluster's HTTP API as the commands use it. The shapes are core's; only their types come along. */
-import type * as backups from "@aether/core/internal/backup-job/shapes";
-import type * as instances from "@aether/core/internal/instance-condition/routes";
-import type * as operators from "@aether/core/internal/operator/routes";
+import type * as backups from "@aether/core/internal/cluster/backup-job/shapes";
+import type * as instances from "@aether/core/internal/cluster/cloud-instance-condition/routes";
+import type * as operators from "@aether/core/internal/identity/operator/routes";
 import type * as member from "@aether/core/internal/api/member-routes";
-import type * as cluster from "@aether/core/internal/cluster-rules/routes";
-import type * as roster from "@aether/core/internal/roster/routes";
-import type * as settings from "@aether/core/internal/setting/routes";
+import type * as cluster from "@aether/core/internal/cluster/cluster/routes";
+import type * as roster from "@aether/core/internal/maintenance/nodes/routes";
+import type * as settings from "@aether/core/internal/cluster/setting/routes";
 import type * as log from "@aether/core/internal/api/log-routes";
 import type * as shapes from "@aether/core/internal/kernel/route-shapes";
-import type { Manifest } from "@aether/core/internal/backup/manifest";
+import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { LinesCall } from "@aether/node/internal/client/feed-reader";
 

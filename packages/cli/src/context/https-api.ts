@@ -1,7 +1,7 @@
 /** The {@link Api} over the HTTP client that programs use: what is a value there, a refusal or silence, ends a command here. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Rejection } from "@aether/core/internal/kernel/command";
-import { authoritiesHeader } from "@aether/core/internal/rotation/transitions";
+import { authoritiesHeader } from "@aether/core/internal/identity/rotation/transitions";
 import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/internal/client/http-client";
 import { clientTls, type TlsMaterial } from "@aether/node/internal/identity/tls";
 import { exit, Failure, refused } from "../shell/failure.ts";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { loginIdOf } from "@aether/core/internal/operator/person";
+import { loginIdOf } from "@aether/core/internal/identity/operator/person";
 import { isValidAt, validityOf } from "@aether/node/internal/identity/validity";
 import { personOf, readPerson, type Person } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
@@ -52,7 +52,7 @@ export async function bootstrapPeople(
 export async function recordCertificates(api: Api, people: readonly Person[], timeoutMs = 10_000): Promise<void> {
   if (people.length === 0) return;
   // Every command loads this file, and few of them need Effect.
-  const { RecordCertificate } = await import("@aether/core/internal/operator/commands");
+  const { RecordCertificate } = await import("@aether/core/internal/identity/operator/commands");
   for (const { name, role, issue, until } of people) {
     const body = RecordCertificate.of(name, { role, issue, until });
     await api

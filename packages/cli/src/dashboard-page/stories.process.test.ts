@@ -1,8 +1,8 @@
 /** The stories of docs/dashboard.md, in Chromium on one real cluster. `npm run screenshots` also writes that page's pictures. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dashboardOriginOf } from "@aether/core/internal/dashboard/protocol";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { dashboardOriginOf } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { serveLargeFleet } from "@aether/node/internal/dashboard-page/testing/large-fleet";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";

@@ -1,6 +1,6 @@
 /** `aether dashboard session list`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { SessionLine } from "@aether/core/internal/dashboard/routes";
+import type { SessionLine } from "@aether/core/internal/identity/dashboard-login/routes";
 import type { Api } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,5 +1,5 @@
-import type { ServiceShown } from "@aether/core/internal/application/shapes";
-import { routeText } from "@aether/core/internal/routing/spec";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { routeText } from "@aether/core/internal/delivery/routing/spec";
 import { changeLines, poll } from "../context/poll.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";

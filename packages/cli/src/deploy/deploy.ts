@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeployPlan } from "@aether/core/internal/application/shapes";
-import { declaredJob } from "@aether/core/internal/blueprint/job";
-import { parseBlueprint, type Blueprint } from "@aether/core/internal/blueprint/parse";
-import { declaredService } from "@aether/core/internal/blueprint/service";
+import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
+import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
 import { decodeToml } from "@aether/core/internal/config/toml-text";
-import { isName, name as nameValue } from "@aether/core/internal/workload-file/values";
-import { level6RouteKeys } from "@aether/core/internal/routing/features";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
 import type { Written } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";

@@ -1,7 +1,7 @@
 /** Follows deployments until they rest or end, and says what came of them. */
-import type { DeploymentShown, DeploymentSummary } from "@aether/core/internal/application/shapes";
-import { isTakenAlong } from "@aether/core/internal/deployment/together";
-import { isFinal, states } from "@aether/core/internal/deployment/transitions";
+import type { DeploymentShown, DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { isTakenAlong } from "@aether/core/internal/delivery/deployment/together";
+import { isFinal, states } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Connection } from "../context/connection.ts";
 import { isOutage } from "../context/https-api.ts";
 import { orNull, readWorkload } from "../placement/read.ts";

@@ -1,8 +1,8 @@
 /** `aether init`: an application that runs on every node, because an agent gives its processes the `node` that it runs on itself. */
 import { lstat, mkdir, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { quoted } from "@aether/core/internal/text/shell-quote";
-import { isName } from "@aether/core/internal/workload-file/values";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { isName } from "@aether/core/internal/workloads/file/values";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

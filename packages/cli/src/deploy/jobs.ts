@@ -1,5 +1,5 @@
 /** An application's jobs in words. */
-import type { JobPlanned, JobShown, ServiceShown } from "@aether/core/internal/application/shapes";
+import type { JobPlanned, JobShown, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -5,7 +5,7 @@ import { request as requestSecurely } from "node:https";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { ProxyFolder } from "@aether/node/internal/agent/entrance/proxy-folder";
 import { get } from "@aether/node/internal/agent/entrance/testing/instance";
 import { runPath } from "@aether/node/internal/agent/runtime/launcher";

@@ -1,4 +1,4 @@
-import type { DeploymentSummary } from "@aether/core/internal/application/shapes";
+import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 import type { Api } from "../context/api.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,8 +1,8 @@
 /** What a blueprint would run. */
-import type { DeployPlan } from "@aether/core/internal/application/shapes";
-import { declaredJob } from "@aether/core/internal/blueprint/job";
-import type { Blueprint } from "@aether/core/internal/blueprint/parse";
-import { isHttp, routeText, type Route } from "@aether/core/internal/routing/spec";
+import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
+import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { isHttp, routeText, type Route } from "@aether/core/internal/delivery/routing/spec";
 import { previewText, unpinned, type Unpinned } from "../workload/preview.ts";
 
 export interface Previewed extends Unpinned {

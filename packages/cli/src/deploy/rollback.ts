@@ -1,6 +1,6 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ServiceShown } from "@aether/core/internal/application/shapes";
-import { isFinal } from "@aether/core/internal/deployment/transitions";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { followToConclusion } from "./follow.ts";

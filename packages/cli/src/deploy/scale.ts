@@ -1,6 +1,6 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ServiceShown } from "@aether/core/internal/application/shapes";
-import { totalMax } from "@aether/core/internal/release/release";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { totalMax } from "@aether/core/internal/delivery/release/release";
 import type { Api } from "../context/api.ts";
 import { orNull, readWorkload } from "../placement/read.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,7 +1,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeploymentShown } from "@aether/core/internal/application/shapes";
-import type { Judgement } from "@aether/core/internal/deployment/judge";
-import { isFinal } from "@aether/core/internal/deployment/transitions";
+import type { DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
+import type { Judgement } from "@aether/core/internal/delivery/deployment/judge";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Api } from "../context/api.ts";
 import { poll } from "../context/poll.ts";
 import { orNull } from "../placement/read.ts";

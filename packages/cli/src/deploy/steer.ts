@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeploymentSummary } from "@aether/core/internal/application/shapes";
+import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 import type { Run } from "../shell/command.ts";
 import { followToConclusion } from "./follow.ts";
 import { deploymentsNamed, ofOneApplication, post, withApplications } from "./targets.ts";

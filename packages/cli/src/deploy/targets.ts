@@ -1,8 +1,8 @@
 /** From a name on the command line to services and deployments. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeploymentShown, DeploymentSummary, ServiceShown } from "@aether/core/internal/application/shapes";
-import { isFinal } from "@aether/core/internal/deployment/transitions";
+import type { DeploymentShown, DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { Api, Written } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

@@ -5,10 +5,10 @@ import type {
   DeployPlan,
   ServiceShown,
   SideShown,
-} from "@aether/core/internal/application/shapes";
-import type { Counts, Judgement } from "@aether/core/internal/deployment/judge";
-import { isFinal } from "@aether/core/internal/deployment/transitions";
-import type { Step } from "@aether/core/internal/release/rollout";
+} from "@aether/core/internal/delivery/application/shapes";
+import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/judge";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import type { Step } from "@aether/core/internal/delivery/release/rollout";
 import { jobPlanLine } from "./jobs.ts";
 import { counted } from "../shell/counted.ts";
 import { momentText } from "../shell/moment.ts";

@@ -1,9 +1,9 @@
 /** A deployment that no node of the cluster can ever run fails at once, and does not wait for its deadline. */
-import type { Sample } from "@aether/core/internal/agent/routes";
-import { samplesMax } from "@aether/core/internal/agent/sample-limit";
+import type { Sample } from "@aether/core/internal/cluster/agent/routes";
+import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeploymentShown, DeployPlan } from "@aether/core/internal/application/shapes";
-import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import type { DeploymentShown, DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";

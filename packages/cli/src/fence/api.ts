@@ -1,9 +1,9 @@
 /** What the commands about fences ask of the cluster. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
-import type { PowerStatus } from "@aether/core/internal/power/routes";
+import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import type { Api, CallOptions, Written } from "../context/api.ts";
 import { isOutage } from "../context/https-api.ts";
 import type { ListRoute } from "../context/list-items.ts";

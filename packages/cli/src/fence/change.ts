@@ -1,6 +1,6 @@
 /** `aether fence cancel|lock|unlock`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Run } from "../shell/command.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -1,6 +1,6 @@
-import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/agent-protocol/times";
+import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Api } from "../context/api.ts";
 import { readNode } from "../members/row.ts";
 import type { Invocation, Run } from "../shell/command.ts";

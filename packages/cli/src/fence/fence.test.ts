@@ -1,8 +1,8 @@
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { fenceRoutes } from "@aether/core/internal/fence/routes";
-import { isUnsettled, showFence, showLevels } from "@aether/core/internal/fence/show";
-import { NodeLeft } from "@aether/core/internal/node/events";
+import { fenceRoutes } from "@aether/core/internal/fencing/fence/routes";
+import { isUnsettled, showFence, showLevels } from "@aether/core/internal/fencing/fence/show";
+import { NodeLeft } from "@aether/core/internal/cluster/member/events";
 import { pathPattern, type Route } from "@aether/core/internal/kernel/route";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";

@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Api, HistoryAnswer } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { fenceStepText } from "../log/fence-text.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { afterAll, expect, it } from "vitest";
-import { SetFenceLevels } from "@aether/core/internal/fencing/commands";
+import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
 import { readLevelsFile } from "./levels-file.ts";
 
 const root = join(import.meta.dirname, "../../../..");

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fence/shapes";
-import type { Level } from "@aether/core/internal/fencing/levels";
-import type { PowerStatus } from "@aether/core/internal/power/routes";
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { Level } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import type { Api } from "../context/api.ts";
 import { orNull } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";

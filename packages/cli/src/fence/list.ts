@@ -1,4 +1,4 @@
-import type { FenceShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import { allItems } from "../context/list-items.ts";
 import { changeLines, poll } from "../context/poll.ts";
 import { ageText } from "../placement/text.ts";

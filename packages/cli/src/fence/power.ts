@@ -1,7 +1,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { BootOrder } from "@aether/core/internal/power/events";
-import { imageUrl } from "@aether/core/internal/power/image-url";
-import type { PowerRequest } from "@aether/core/internal/power/routes";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
+import { imageUrl } from "@aether/core/internal/fencing/power/image-url";
+import type { PowerRequest } from "@aether/core/internal/fencing/power/routes";
 import type { Api } from "../context/api.ts";
 import { orNull, readCarried } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,4 +1,4 @@
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Run } from "../shell/command.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";

@@ -1,5 +1,5 @@
 /** Fences and levels in words. */
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fence/shapes";
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import { counted } from "../shell/counted.ts";
 import type { Paint } from "../shell/shell.ts";
 

@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { faultText } from "../shell/machine-fault.ts";
 import { homePath } from "../shell/text-file.ts";
 

@@ -1,10 +1,10 @@
 /** The part of `aether apply` that takes fleet files and the cluster's own file. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { fileKeyOf } from "@aether/core/internal/declared/keys";
-import { allKinds, specsIn, type Fleet } from "@aether/core/internal/fleet-file/kinds";
-import type { FleetPlan } from "@aether/core/internal/fleet-file/plan";
-import { placeFault, readFleet, type Document } from "@aether/core/internal/fleet-file/read";
+import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
+import { allKinds, specsIn, type Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
+import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
+import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
 import type { Written } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { withFeature } from "../context/with-feature.ts";

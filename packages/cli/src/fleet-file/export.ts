@@ -1,10 +1,10 @@
 /** `aether fleet export`. */
 import { stringify } from "smol-toml";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { configurationInForce } from "@aether/core/internal/cluster-rules/configure";
-import type { Fleet } from "@aether/core/internal/fleet-file/kinds";
-import { fleetJsonSchema } from "@aether/core/internal/fleet-file/reference";
-import { exportFleet, exportFormats } from "@aether/core/internal/fleet-file/write";
+import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
+import type { Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
+import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
+import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
 import type { ClusterAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { withFeature } from "../context/with-feature.ts";

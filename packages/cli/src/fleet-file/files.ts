@@ -2,7 +2,7 @@
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml-text";
-import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/fleet-file/read";
+import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../shell/failure.ts";
 import { refuseOtherKind } from "../shell/file-kind.ts";

@@ -1,10 +1,10 @@
 /** `aether fleet class|profile|disk-policy|network list|show`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { shortDigest } from "@aether/core/internal/artifact/names";
-import { GroupName } from "@aether/core/internal/agent-token/profile";
-import type { SpecOf } from "@aether/core/internal/fleet-file/kinds";
-import type { Declared } from "@aether/core/internal/fleet-file/routes";
-import { keysOf } from "@aether/core/internal/fleet-file/write";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { GroupName } from "@aether/core/internal/kernel/labels";
+import type { SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
+import type { Declared } from "@aether/core/internal/metal/fleet-file/routes";
+import { keysOf } from "@aether/core/internal/metal/fleet-file/write";
 import type { Api } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { labelsText } from "../node/profile.ts";

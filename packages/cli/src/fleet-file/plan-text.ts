@@ -1,7 +1,7 @@
 /** A plan's changes, key by key. */
-import { kinds, objectText } from "@aether/core/internal/fleet-file/kinds";
-import type { Change } from "@aether/core/internal/fleet-file/plan";
-import { keysOf } from "@aether/core/internal/fleet-file/write";
+import { kinds, objectText } from "@aether/core/internal/metal/fleet-file/kinds";
+import type { Change } from "@aether/core/internal/metal/fleet-file/plan";
+import { keysOf } from "@aether/core/internal/metal/fleet-file/write";
 import { printable } from "../shell/printable.ts";
 
 export interface ShownChange {

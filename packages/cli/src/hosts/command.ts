@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { value as reveal } from "effect/Redacted";
 import { claimScript, listenScript, unpackScript } from "@aether/cloud/internal/hosts/scripts";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { createIdentity } from "../provision/identity.ts";
 import { readJournal } from "../home/journal.ts";

@@ -8,7 +8,7 @@ import { writeFile } from "@aether/cloud/internal/hosts/scripts";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { makeJoins, type Joins } from "@aether/node/internal/enrolment/joins";
 import { enrol, EnrolmentFailed } from "@aether/node/internal/enrolment/provisioner";

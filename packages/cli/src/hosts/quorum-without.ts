@@ -1,6 +1,6 @@
 /** Whether a cluster can do without one node. A member that answers this computer may still be cut off from its peers. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { votersNeeded } from "@aether/core/internal/disruption/spare";
+import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
 import { viewCluster } from "../members/members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

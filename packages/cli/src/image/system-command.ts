@@ -1,5 +1,5 @@
 /** `aether image system`. */
-import { tagNamePattern, tagText, tagWord } from "@aether/core/internal/artifact/names";
+import { tagNamePattern, tagText, tagWord } from "@aether/core/internal/workloads/artifact/names";
 import { uploadFile } from "../artifact/artifacts.ts";
 import type { Connection } from "../context/connection.ts";
 import { bytesText } from "../node/profile.ts";

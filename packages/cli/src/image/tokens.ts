@@ -1,8 +1,8 @@
 /** Image tokens. The secret is drawn here, and only its hash goes to the cluster. */
 import { randomUUID } from "node:crypto";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ImageTokenShown } from "@aether/core/internal/image-token/routes";
+import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
 import { makeToken } from "@aether/node/internal/agent/keys";
 import type { Api, NodesAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

@@ -1,6 +1,6 @@
 /** Nodes in the JSON of Ansible's inventory scripts (docs.ansible.com, "Developing dynamic inventory"). */
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { poolAmong } from "@aether/core/internal/pool/state";
+import { poolAmong } from "@aether/core/internal/workloads/pool/state";
 import type { NodeAnswer } from "../context/api.ts";
 
 export type Selecting = Parameters<typeof poolAmong>[0];

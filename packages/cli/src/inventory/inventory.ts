@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { PoolSummary } from "@aether/core/internal/scheduler/pool-routes";
+import type { PoolSummary } from "@aether/core/internal/workloads/scheduler/pool-routes";
 import { withFeature } from "../context/with-feature.ts";
 import { readNodes } from "../node/roster.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,7 +1,7 @@
 /** Declares the lab's BMC for each of its machines that the cluster has discovered. Their nodes are fenced by it. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { LevelsShown } from "@aether/core/internal/fence/shapes";
+import type { LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Api } from "../context/api.ts";
 import { systemsLink } from "./bmc.ts";
 import { bmcUser, type BmcAccess, type Box } from "./lab-file.ts";

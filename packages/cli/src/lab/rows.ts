@@ -1,7 +1,7 @@
 /** The lab's machines as the cluster knows them. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MachineShown } from "@aether/core/internal/machine/shapes";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import type { Api } from "../context/api.ts";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { waitFor } from "../shell/wait.ts";

@@ -1,5 +1,5 @@
 /** `aether lab wait`. */
-import type { MachineShown } from "@aether/core/internal/machine/shapes";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { waitOutOutage } from "../fence/api.ts";
 import { withImages } from "../image/tokens.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,5 +1,5 @@
 /** Proves a range of the log: the digests are computed here, from the entries alone, and compared with what members recorded and signed. */
-import type { Recovery } from "@aether/core/internal/cluster/state";
+import type { Recovery } from "@aether/core/internal/cluster/cluster/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { AuditAnswer } from "../context/api.ts";
 import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";

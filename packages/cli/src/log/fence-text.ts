@@ -1,8 +1,8 @@
 /** The steps of fences, and changes of levels, locks and power, in words. */
-import type { FenceEvent } from "@aether/core/internal/fence/events";
-import type { FencingEvent } from "@aether/core/internal/fencing/events";
+import type { FenceEvent } from "@aether/core/internal/fencing/fence/events";
+import type { FencingEvent } from "@aether/core/internal/fencing/levels/events";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import type { PowerEvent } from "@aether/core/internal/power/events";
+import type { PowerEvent } from "@aether/core/internal/fencing/power/events";
 import type { EntryAnswer } from "../context/api.ts";
 
 type Event = FenceEvent | FencingEvent | PowerEvent;

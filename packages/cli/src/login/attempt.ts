@@ -1,4 +1,4 @@
-import type { Wish } from "@aether/core/internal/login/protocol";
+import type { Wish } from "@aether/core/internal/identity/login/protocol";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import type { Ask } from "./members.ts";

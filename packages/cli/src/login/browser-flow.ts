@@ -4,7 +4,7 @@ import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { Issued } from "@aether/core/internal/login/protocol";
+import type { Issued } from "@aether/core/internal/identity/login/protocol";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import type { Shell } from "../shell/shell.ts";

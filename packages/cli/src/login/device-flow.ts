@@ -1,6 +1,6 @@
 /** The device flow (RFC 8628): the person confirms a code in any browser, while this computer polls through a member. */
 import { setTimeout } from "node:timers/promises";
-import type { Issued } from "@aether/core/internal/login/protocol";
+import type { Issued } from "@aether/core/internal/identity/login/protocol";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { tooLate, type Attempt } from "./attempt.ts";

@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import { request as requestHttp, type IncomingMessage } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { reasons, type Rejection } from "@aether/core/internal/kernel/command";
-import { loginPath, type LoginSteps } from "@aether/core/internal/login/protocol";
+import { loginPath, type LoginSteps } from "@aether/core/internal/identity/login/protocol";
 import { clusterOfMember, pinOf } from "@aether/node/internal/agent/keys";
 import { exit, Failure, refused } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

@@ -1,11 +1,11 @@
 /** `aether oidc set`, `show`, `check` and `remove`. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { roleText } from "@aether/core/internal/login/grants";
-import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/login/protocol";
-import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/login/provider";
-import type { Finding } from "@aether/core/internal/login/routes";
-import { isPersonRole } from "@aether/core/internal/operator/person";
+import { roleText } from "@aether/core/internal/identity/login/grants";
+import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
+import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
+import type { Finding } from "@aether/core/internal/identity/login/routes";
+import { isPersonRole } from "@aether/core/internal/identity/operator/person";
 import type { Connection } from "../context/connection.ts";
 import { readCredentials } from "../context/credentials.ts";
 import { withFeature } from "../context/with-feature.ts";

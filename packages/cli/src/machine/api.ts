@@ -1,7 +1,7 @@
 /** What the commands about machines ask of the cluster. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
-import type { MachineDetail, MachineShown } from "@aether/core/internal/machine/shapes";
+import type { MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import type { Api } from "../context/api.ts";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { withFeature } from "../context/with-feature.ts";

@@ -1,5 +1,5 @@
 /** Runs a command of `aether node` by the name of a machine. */
-import type { MachineShown } from "@aether/core/internal/machine/shapes";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import type { CommandSpec, Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { withMachine } from "./api.ts";

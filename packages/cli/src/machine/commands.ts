@@ -1,5 +1,5 @@
 /** `aether machine …` and `aether fleet enrollment …`, as data. */
-import { phases } from "@aether/core/internal/machine/transitions";
+import { phases } from "@aether/core/internal/metal/machine/transitions";
 import { bootFrom, powerActions } from "../fence/commands.ts";
 import { nodeCommands } from "../node/commands.ts";
 import type { CommandSpec, Flag, Group } from "../shell/command.ts";

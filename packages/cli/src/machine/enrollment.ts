@@ -1,7 +1,7 @@
 /** `aether fleet enrollment list` and `explain`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { EnrollmentRule, FixedNode } from "@aether/core/internal/declared/enrollment";
-import type { Explanation } from "@aether/core/internal/machine/shapes";
+import type { EnrollmentRule, FixedNode } from "@aether/core/internal/metal/objects/enrollment";
+import type { Explanation } from "@aether/core/internal/metal/machine/shapes";
 import type { Run } from "../shell/command.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";

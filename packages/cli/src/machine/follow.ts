@@ -1,5 +1,5 @@
 /** Follows a machine until it has reached the goal of a verb, has failed, or waits for a person. */
-import type { MachineDetail } from "@aether/core/internal/machine/shapes";
+import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import type { Api } from "../context/api.ts";
 import { waitOutOutage } from "../fence/api.ts";
 import type { Invocation } from "../shell/command.ts";

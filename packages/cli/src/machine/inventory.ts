@@ -1,10 +1,10 @@
 /** `aether machine inventory` and `inspect`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { changeText, contentText } from "@aether/core/internal/hardware/changes";
-import { diskIds } from "@aether/core/internal/hardware/identity";
-import type { Disk, Nic } from "@aether/core/internal/hardware/inventory";
-import type { InventoryShown } from "@aether/core/internal/machine/shapes";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import { changeText, contentText } from "@aether/core/internal/metal/hardware/changes";
+import { diskIds } from "@aether/core/internal/metal/hardware/identity";
+import type { Disk, Nic } from "@aether/core/internal/metal/hardware/inventory";
+import type { InventoryShown } from "@aether/core/internal/metal/machine/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { Api } from "../context/api.ts";
 import { post, waitOutOutage } from "../fence/api.ts";
 import type { Invocation, Run } from "../shell/command.ts";

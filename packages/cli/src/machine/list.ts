@@ -1,4 +1,4 @@
-import type { MachineShown } from "@aether/core/internal/machine/shapes";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { allItems } from "../context/list-items.ts";
 import { changeLines, poll } from "../context/poll.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,11 +1,11 @@
-/** An operator takes fake boxes through their lives, on a real cluster. The rules themselves are tested in core/src/machine. */
+/** An operator takes fake boxes through their lives, on a real cluster. The rules themselves are tested in core/src/metal/machine. */
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { aDisk, anInventory } from "@aether/core/internal/hardware/testing/inventories";
-import type { MachineDetail, MachineShown } from "@aether/core/internal/machine/shapes";
+import { aDisk, anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
+import type { MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import type { Agent } from "@aether/node/internal/agent/agent";
 import { makeToken } from "@aether/node/internal/agent/keys";
 import { FakeRedfish } from "@aether/node/internal/fencing/redfish/testing/fake-redfish";

@@ -1,6 +1,6 @@
 /** `aether machine power` and `bmc`: the operations of nodes, under the name that the machine's switches have. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MachineSwitch } from "@aether/core/internal/machine-power/routes";
+import type { MachineSwitch } from "@aether/core/internal/metal/machine-power/routes";
 import { confirmOff } from "../fence/confirm.ts";
 import { levelsOperation } from "../fence/levels.ts";
 import { powerOperation } from "../fence/power.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { aDisk, anInventory } from "@aether/core/internal/hardware/testing/inventories";
-import type { MachineDetail } from "@aether/core/internal/machine/shapes";
+import { aDisk, anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
+import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import type { EntryAnswer } from "../context/api.ts";
 import { explanationText } from "./enrollment.ts";
 import { inventoryText } from "./inventory.ts";

@@ -1,5 +1,5 @@
 /** A machine in words. What machines and people wrote is made printable here or by `factLines`. */
-import type { MachineDetail, MachineShown } from "@aether/core/internal/machine/shapes";
+import type { MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import { factLines } from "../workload/spec-text.ts";

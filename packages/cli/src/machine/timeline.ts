@@ -1,7 +1,7 @@
 /** A machine's events as lines, each with the time since the one before. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { eventCatalog } from "@aether/core/internal/catalog";
-import { describeEvent } from "@aether/core/internal/machine/describe";
+import { describeEvent } from "@aether/core/internal/metal/machine/describe";
 import type { Api, EntryAnswer, HistoryAnswer } from "../context/api.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";

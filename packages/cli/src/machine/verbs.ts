@@ -1,6 +1,6 @@
 /** The commands that change a machine's phase. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MachineDetail, WipePreview } from "@aether/core/internal/machine/shapes";
+import type { MachineDetail, WipePreview } from "@aether/core/internal/metal/machine/shapes";
 import type { Api } from "../context/api.ts";
 import { post } from "../fence/api.ts";
 import { nodeNamed } from "../members/node-name.ts";

@@ -1,6 +1,6 @@
 /** The budget for disruptions of members, for commands that show it or stop a member themselves. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DisruptionShown } from "@aether/core/internal/disruption-rules/routes";
+import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
 import type { Api, Written } from "../context/api.ts";
 import { orNull } from "../placement/read.ts";
 import { Failure } from "../shell/failure.ts";

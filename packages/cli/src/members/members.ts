@@ -4,8 +4,8 @@
  */
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { AgentSummary } from "@aether/core/internal/roster/summary";
-import type { MemberRelease } from "@aether/core/internal/upgrade/release";
+import type { AgentSummary } from "@aether/core/internal/maintenance/nodes/summary";
+import type { MemberRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
 import type { Api, InstanceAnswer, InstancesAnswer, MemberAnswer, NodeAnswer, NodesAnswer } from "../context/api.ts";

@@ -3,7 +3,7 @@
  * calls says which members want it. A run that was interrupted is gone on with by the next one: it asks again.
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { votersNeeded } from "@aether/core/internal/disruption/spare";
+import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
 import { entriesBehindMax } from "@aether/node/internal/release/spare";
 import { viewCluster, type MemberView } from "./members.ts";
 import type { MemberAnswer } from "../context/api.ts";

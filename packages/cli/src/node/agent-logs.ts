@@ -1,6 +1,6 @@
 /** `aether node logs NODE` for an agent: any member asks it over its session. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AgentLog } from "@aether/core/internal/agent/routes";
+import type { AgentLog } from "@aether/core/internal/cluster/agent/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { isOutage } from "../context/https-api.ts";
 import type { Api } from "../context/api.ts";

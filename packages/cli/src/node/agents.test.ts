@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import type { Api, EntryAnswer, LinesOptions, NodeAnswer } from "../context/api.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";

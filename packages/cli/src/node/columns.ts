@@ -1,5 +1,5 @@
 /** A node in a row of a table. */
-import { dutyWord } from "@aether/core/internal/node/transitions";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import type { NodeAnswer } from "../context/api.ts";
 import { printable } from "../shell/printable.ts";
 import type { Column } from "../shell/table.ts";

@@ -1,4 +1,4 @@
-import { dutyWord } from "@aether/core/internal/node/transitions";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import { connect } from "../context/connection.ts";
 import { requireLevel } from "../context/require-level.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,5 +1,5 @@
 /** What to do about the agents of a cluster that was just recovered, or made from a backup. */
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { isOutage } from "../context/https-api.ts";
 import { connectContext } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";

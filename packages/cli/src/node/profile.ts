@@ -1,7 +1,7 @@
 /** An agent's class, pool, labels and limits, as people type and read them. */
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import type { Profile } from "@aether/core/internal/agent-token/profile";
-import { parseBytes, parseCpuMillis } from "@aether/core/internal/text/parse-amount";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { Profile } from "@aether/core/internal/kernel/labels";
+import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { RetryInstance } from "@aether/core/internal/instance/commands";
+import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { randomUUID } from "node:crypto";
 import type { Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
-import { isShared } from "@aether/core/internal/workload-spec/storage";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { mayLive } from "@aether/core/internal/instance/transitions";
+import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import type { Api, InstancesAnswer, NodeAnswer, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { membersBehind } from "../members/behind.ts";

@@ -1,6 +1,6 @@
 /** Reads the list of members and agents, also from members of releases that had no agents. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { isListed, type NodeFilter } from "@aether/core/internal/roster/filter";
+import { isListed, type NodeFilter } from "@aether/core/internal/maintenance/nodes/filter";
 import type { Api, NodeAnswer, NodesAnswer } from "../context/api.ts";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import type { Invocation } from "../shell/command.ts";

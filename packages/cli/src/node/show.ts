@@ -1,4 +1,4 @@
-import { dutyWord } from "@aether/core/internal/node/transitions";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import type { NodeAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { readFence, readLevels } from "../fence/api.ts";

@@ -1,7 +1,7 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { shortDigest } from "@aether/core/internal/artifact/names";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import { contextFor } from "../provision/identity.ts";
 import { caFile } from "../identity/pki.ts";

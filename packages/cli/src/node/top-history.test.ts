@@ -1,5 +1,5 @@
-import { keptMeasureNames } from "@aether/core/internal/telemetry/measures";
-import type { Series } from "@aether/core/internal/telemetry/routes";
+import { keptMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";
+import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
 import { describe, expect, it } from "vitest";
 import { historyText } from "./top-history.ts";
 

@@ -1,7 +1,7 @@
 /** `aether node top NODE --history`: a sparkline for each measure. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { keptMeasureNames, keptMeasures, type KeptMeasure } from "@aether/core/internal/telemetry/measures";
-import type { Series } from "@aether/core/internal/telemetry/routes";
+import { keptMeasureNames, keptMeasures, type KeptMeasure } from "@aether/core/internal/monitoring/telemetry/measures";
+import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
 import type { Connection } from "../context/connection.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { nodeNamed } from "../members/node-name.ts";

@@ -1,5 +1,5 @@
 /** Telemetry for people. Every number and text in it is an agent's word. NaN stands for an unknown number here. */
-import type { Disk, Reading, Telemetry } from "@aether/core/internal/agent/telemetry";
+import type { Disk, Reading, Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { byNodeName } from "../members/members.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";

@@ -1,7 +1,7 @@
 /** `aether node top [NODE]`: the newest samples, which the members hold in memory. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Sample } from "@aether/core/internal/agent/routes";
-import { samplesMax } from "@aether/core/internal/agent/sample-limit";
+import type { Sample } from "@aether/core/internal/cluster/agent/routes";
+import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { isOutage } from "../context/https-api.ts";
 import type { Api, NodeAnswer } from "../context/api.ts";

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { eventCatalog } from "@aether/core/internal/catalog";
-import { isListed, type NodeFilter } from "@aether/core/internal/roster/filter";
+import { isListed, type NodeFilter } from "@aether/core/internal/maintenance/nodes/filter";
 import type { Api, EntryAnswer, NodeAnswer } from "../context/api.ts";
 import { isOutage } from "../context/https-api.ts";
 import { followFrom } from "../log/feed.ts";

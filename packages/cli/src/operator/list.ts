@@ -1,4 +1,4 @@
-import type { LoginAnswer } from "@aether/core/internal/login/routes";
+import type { LoginAnswer } from "@aether/core/internal/identity/login/routes";
 import type { OperatorAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { readPerson } from "../identity/person.ts";

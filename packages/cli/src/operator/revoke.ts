@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { loginIdOf } from "@aether/core/internal/operator/person";
-import { revokedTokensMax, type RevokedTokens } from "@aether/core/internal/operator/tokens";
+import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { revokedTokensMax, type RevokedTokens } from "@aether/core/internal/identity/operator/tokens";
 import { membersBehind } from "../members/behind.ts";
 import type { Written } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";

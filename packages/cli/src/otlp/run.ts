@@ -1,7 +1,7 @@
 /** `aether otlp …`. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { Collector } from "@aether/core/internal/metrics-export/events";
+import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
 import type { Api, Written } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { readCertificates } from "../fence/trust.ts";

@@ -1,6 +1,6 @@
 /** What happens to the instances of a node that drains. */
-import { isShared } from "@aether/core/internal/workload-spec/storage";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { orNull, readCarried, readWorkload } from "./read.ts";

@@ -1,7 +1,7 @@
 /** Reads workloads and their instances. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Amounts } from "@aether/core/internal/bid/protocol";
-import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/scheduler/shapes";
+import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
+import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import type { ListRoute } from "../context/list-items.ts";
 import { Failure } from "../shell/failure.ts";

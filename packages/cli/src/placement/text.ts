@@ -1,6 +1,6 @@
 /** Instances in words. */
-import type { Exit } from "@aether/core/internal/placement/report";
-import type { InstanceShown, Waiting } from "@aether/core/internal/scheduler/shapes";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
+import type { InstanceShown, Waiting } from "@aether/core/internal/workloads/scheduler/shapes";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";
 import { humanDuration, type Column } from "../shell/table.ts";

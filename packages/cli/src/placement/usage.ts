@@ -1,7 +1,7 @@
 /** What instances use, read and in words. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { InstanceUsageShown } from "@aether/core/internal/scheduler/usage";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { Api } from "../context/api.ts";
 import type { Column } from "../shell/table.ts";
 

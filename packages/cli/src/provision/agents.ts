@@ -1,14 +1,14 @@
 /** What every provider asks of the cluster when it makes and removes agents. */
 import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { agentLevelFirst } from "@aether/core/internal/agent-protocol/endpoint";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
-import { DrainAgent, ShutDownAgent } from "@aether/core/internal/agent/commands";
-import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/instance/managed-agent-routes";
+import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { DrainAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { singletonRefusal, volumeRefusal } from "@aether/core/internal/node/holdings";
+import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/holdings";
 import { makeToken } from "@aether/node/internal/agent/keys";
 import type { ClusterAnswer, Written } from "../context/api.ts";
 import { sideBySide } from "../provider/side-by-side.ts";

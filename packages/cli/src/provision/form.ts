@@ -1,6 +1,6 @@
 /** Steps 8 to 11: the daemons find each other, vote, and the store gets its first rows. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { InitialiseCluster } from "@aether/core/internal/cluster/commands";
+import { InitialiseCluster } from "@aether/core/internal/cluster/cluster/commands";
 import { connectContext } from "../context/connection.ts";
 import type { Api, MemberAnswer, Written } from "../context/api.ts";
 import { provider } from "../provider/provider-call.ts";

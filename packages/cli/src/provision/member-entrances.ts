@@ -1,9 +1,9 @@
 /** The entrances that `[members] entrances` asks for on a local cluster. On machines each member opens its own. */
-import { isMemberName } from "@aether/core/internal/agent/state";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { CloseEntrance, OpenEntrance } from "@aether/core/internal/entrance/commands";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
-import type { EntranceSettings } from "@aether/core/internal/entrance/settings";
+import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { obstacleAt } from "@aether/node/internal/agent/entrance/free-port";
 import { exit, Failure } from "../shell/failure.ts";
 import { ignoreOvertaken, submitCommand, type AgentWork } from "./agents.ts";

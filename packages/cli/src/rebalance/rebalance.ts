@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Move, RebalancePlan } from "@aether/core/internal/rebalance/routes";
+import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
 import type { Api } from "../context/api.ts";
 import { reasonsText, statusText } from "../placement/text.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,6 +1,6 @@
 /** Reads reboots, and follows one to its end. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { RebootAnswer, RebootSummary } from "@aether/core/internal/reboot/routes";
+import type { RebootAnswer, RebootSummary } from "@aether/core/internal/maintenance/reboot/routes";
 import type { Api } from "../context/api.ts";
 import { poll } from "../context/poll.ts";
 import { withFeature } from "../context/with-feature.ts";

@@ -1,4 +1,4 @@
-import type { RebootSummary } from "@aether/core/internal/reboot/routes";
+import type { RebootSummary } from "@aether/core/internal/maintenance/reboot/routes";
 import type { Run } from "../shell/command.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";

@@ -1,6 +1,6 @@
 /** Rolling reboots and the inventory on a real cluster. No agent here can reboot anything. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { RebootAnswer } from "@aether/core/internal/reboot/routes";
+import type { RebootAnswer } from "@aether/core/internal/maintenance/reboot/routes";
 import type { NodesAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";

@@ -1,7 +1,7 @@
 /** A repository that a backup is taken from, opened: one on this computer where it lies, one on the network as a copy. */
 import { access, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { registry } from "@aether/core/internal/registry";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/internal/git/object";

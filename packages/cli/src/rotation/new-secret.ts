@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
-import type { RotationShown } from "@aether/core/internal/rotation/routes";
-import { secretFault, secretHint } from "@aether/core/internal/rotation/transitions";
+import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
+import { secretFault, secretHint } from "@aether/core/internal/identity/rotation/transitions";
 import { clusterFolder } from "../home/home.ts";
 import { readJournal } from "../home/journal.ts";
 import {

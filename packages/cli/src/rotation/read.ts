@@ -1,6 +1,6 @@
 /** The newest rotation, for commands that only show it or need its CAs. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { RotationAnswer, RotationShown } from "@aether/core/internal/rotation/routes";
+import type { RotationAnswer, RotationShown } from "@aether/core/internal/identity/rotation/routes";
 import type { Api } from "../context/api.ts";
 import { Failure } from "../shell/failure.ts";
 

@@ -1,6 +1,6 @@
 /** A rotation for people. */
-import type { RotationShown } from "@aether/core/internal/rotation/routes";
-import { isRunning, type Phase } from "@aether/core/internal/rotation/transitions";
+import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
+import { isRunning, type Phase } from "@aether/core/internal/identity/rotation/transitions";
 import { counted } from "../shell/counted.ts";
 import { momentText } from "../shell/moment.ts";
 

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { level6Flags } from "@aether/core/internal/entrance/limits";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { Api, ClusterAnswer } from "../context/api.ts";
 import { requireLevel } from "../context/require-level.ts";
 import { readActiveAgents } from "../node/roster.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { EntranceSettings } from "@aether/core/internal/entrance/settings";
+import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Invocation } from "../shell/command.ts";
 import { machineDefaults, withFlags } from "./entrance-settings.ts";
 

@@ -1,8 +1,8 @@
 /** The settings of an entrance: the flags, else what it has, else the defaults of its kind of cluster. */
 import { isIP } from "node:net";
-import { defaultLimits, headerBytesRange, limitMsRange, trustedProxiesMax } from "@aether/core/internal/entrance/limits";
-import { isNetwork, type EntranceSettings } from "@aether/core/internal/entrance/settings";
-import { parseBytes } from "@aether/core/internal/text/parse-amount";
+import { defaultLimits, headerBytesRange, limitMsRange, trustedProxiesMax } from "@aether/core/internal/delivery/ingress/limits";
+import { isNetwork, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 

@@ -1,6 +1,6 @@
 /** What the commands about traffic share. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { Api } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { withFeature } from "../context/with-feature.ts";

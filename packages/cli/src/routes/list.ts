@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { RoutingShown } from "@aether/core/internal/routing/routes";
+import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,7 +1,7 @@
 import { randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";

@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { HostCertificate } from "@aether/core/internal/certificate/routes";
+import type { HostCertificate } from "@aether/core/internal/delivery/certificate/routes";
 import type { Api } from "../context/api.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,7 +1,7 @@
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText } from "@aether/core/internal/kernel/address";
-import { anyHost, isHttp } from "@aether/core/internal/routing/plan";
-import type { Route } from "@aether/core/internal/routing/spec";
+import { anyHost, isHttp } from "@aether/core/internal/delivery/routing/plan";
+import type { Route } from "@aether/core/internal/delivery/routing/spec";
 
 /** Where a route is reached: through the first entrance that serves. Without one, as if it had the usual ports. */
 export function urlOf(route: Route, entrances: readonly EntranceShown[]): string {

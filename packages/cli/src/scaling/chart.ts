@@ -1,5 +1,5 @@
 /** The instances needed in the last two hours, and the forecast beside them. */
-import { horizonMinutes } from "@aether/core/internal/scaling/history";
+import { horizonMinutes } from "@aether/core/internal/delivery/scaling/history";
 
 const [rows, gutter] = [6, 6];
 const eighths = " ▁▂▃▄▅▆▇█";

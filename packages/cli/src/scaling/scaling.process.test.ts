@@ -2,8 +2,8 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { historyMinutes, minuteOf } from "@aether/core/internal/scaling/history";
-import { onnxFile, repeatingModel } from "@aether/core/internal/scaling/testing/onnx-file";
+import { historyMinutes, minuteOf } from "@aether/core/internal/delivery/scaling/history";
+import { onnxFile, repeatingModel } from "@aether/core/internal/delivery/scaling/testing/onnx-file";
 import { ScalingSite } from "./testing/site.ts";
 
 const site = new ScalingSite(3);

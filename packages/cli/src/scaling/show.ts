@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ScalingShown } from "@aether/core/internal/scaling/routes";
+import type { ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
 import { poll } from "../context/poll.ts";
 import { withFeature } from "../context/with-feature.ts";
 import type { Run } from "../shell/command.ts";

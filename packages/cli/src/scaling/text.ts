@@ -1,7 +1,7 @@
 /** A service's scaling in words. */
-import { judgedMin } from "@aether/core/internal/scaling/forecast";
-import type { ScalingLive, ScalingShown } from "@aether/core/internal/scaling/routes";
-import { rounded, seconds } from "@aether/core/internal/scaling/rules";
+import { judgedMin } from "@aether/core/internal/delivery/scaling/forecast";
+import type { ScalingLive, ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
+import { rounded, seconds } from "@aether/core/internal/delivery/scaling/rules";
 import { counted } from "../shell/counted.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";

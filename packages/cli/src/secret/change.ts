@@ -1,7 +1,7 @@
 /** `aether secret set|remove|reseal`. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Resealed, SecretShown } from "@aether/core/internal/secret/routes";
+import type { Resealed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import type { Written } from "../context/api.ts";
 import type { Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";

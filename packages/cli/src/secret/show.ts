@@ -1,7 +1,7 @@
 /** `aether secret list|history`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { SecretPath } from "@aether/core/internal/secret/events";
-import type { SecretListed, SecretShown } from "@aether/core/internal/secret/routes";
+import { SecretPath } from "@aether/core/internal/workloads/secret/events";
+import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";

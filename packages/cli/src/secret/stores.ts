@@ -1,9 +1,9 @@
 /** `aether secret store …`. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { SecretStore, Vault } from "@aether/core/internal/secret-store/events";
-import type { StoreShown } from "@aether/core/internal/secret-store/routes";
-import { Name } from "@aether/core/internal/workload-spec/spec";
+import { SecretStore, Vault } from "@aether/core/internal/workloads/secret-store/events";
+import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
+import { Name } from "@aether/core/internal/workloads/spec/spec";
 import type { Api, Written } from "../context/api.ts";
 import { readCertificates } from "../fence/trust.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,6 +1,6 @@
 /** Restored secrets that the cluster has no key for. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { SecretListed } from "@aether/core/internal/secret/routes";
+import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 

@@ -1,5 +1,5 @@
 /** Reads a secret from where the command line points. It is never on the line itself, where other users and the shell's history see it. */
-import { secretBytesMax } from "@aether/core/internal/secret/names";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
-import type { ServiceShown } from "@aether/core/internal/service/routes";
+import type { ServiceShown } from "@aether/core/internal/delivery/discovery/routes";
 import { dig, digShort, hasDig, namedProgram, startBind } from "@aether/node/internal/names/testing/servers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../shell/failure.ts";

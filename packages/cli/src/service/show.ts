@@ -2,8 +2,8 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { addressText } from "@aether/core/internal/kernel/address";
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import type { ServiceShown, ServiceSummary } from "@aether/core/internal/service/routes";
-import { Name } from "@aether/core/internal/workload-spec/spec";
+import type { ServiceShown, ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
+import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";

@@ -1,6 +1,6 @@
 import { jsonFault } from "@aether/core/internal/kernel/json";
 import { printedBack } from "@aether/core/internal/kernel/json-numbers";
-import { thresholdOf } from "@aether/core/internal/setting/thresholds";
+import { thresholdOf } from "@aether/core/internal/cluster/setting/thresholds";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";

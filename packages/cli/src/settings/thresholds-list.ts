@@ -1,7 +1,7 @@
 /** `aether alert threshold list`: the six settings, then those of groups and single nodes. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { thresholdOf, thresholds } from "@aether/core/internal/setting/thresholds";
-import type { ThresholdList } from "@aether/core/internal/threshold/routes";
+import { thresholdOf, thresholds } from "@aether/core/internal/cluster/setting/thresholds";
+import type { ThresholdList } from "@aether/core/internal/monitoring/threshold/routes";
 import { withAlerts } from "../alerts/with-alerts.ts";
 import type { Api, SettingAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";

@@ -1,6 +1,6 @@
 /** `aether alert threshold set|unset`. That warning stays below critical is the cluster's own rule. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { thresholdOf, thresholds, type Threshold } from "@aether/core/internal/setting/thresholds";
+import { thresholdOf, thresholds, type Threshold } from "@aether/core/internal/cluster/setting/thresholds";
 import { scopeOf } from "../alerts/scope.ts";
 import { withAlerts } from "../alerts/with-alerts.ts";
 import type { Api, Written } from "../context/api.ts";

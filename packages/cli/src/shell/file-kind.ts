@@ -1,6 +1,6 @@
 /** Four commands take files. One that is given another's says whose it is, instead of listing every key as a fault. */
 import { parseTomlText } from "@aether/core/internal/config/toml-text";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { usage } from "./failure.ts";
 import { printable } from "./printable.ts";
 

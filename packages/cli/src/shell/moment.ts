@@ -1,5 +1,5 @@
 /** What an operator writes for a moment: `--at`. */
-import { parseDurationMs } from "@aether/core/internal/text/parse-duration";
+import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 
 const daysMax = 3_650;
 

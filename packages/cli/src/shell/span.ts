@@ -1,4 +1,4 @@
-import { parseDurationMs } from "@aether/core/internal/text/parse-duration";
+import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import { usage } from "./failure.ts";
 
 const dayMs = 86_400_000;

@@ -2,7 +2,7 @@
 import { open } from "node:fs/promises";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
-import { decodeText, plainLines, type DecodedText } from "@aether/core/internal/text/decode-text";
+import { decodeText, plainLines, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
 import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { exit, Failure, usage, type ExitCode } from "./failure.ts";
 import { faultText, machineFault } from "./machine-fault.ts";

@@ -1,9 +1,9 @@
 /** `aether pool set|list|show|remove`. */
-import { GroupName } from "@aether/core/internal/agent-token/profile";
+import { GroupName } from "@aether/core/internal/kernel/labels";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { Pool } from "@aether/core/internal/pool/events";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/internal/scheduler/pool-routes";
+import { Pool } from "@aether/core/internal/workloads/pool/events";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/internal/workloads/scheduler/pool-routes";
 import type { Api, Written } from "../context/api.ts";
 import { labelsText, parseLabel } from "../node/profile.ts";
 import type { Invocation, Run } from "../shell/command.ts";

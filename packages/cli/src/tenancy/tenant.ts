@@ -1,10 +1,10 @@
 /** `aether tenant set|list|show|remove`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { TenantShown } from "@aether/core/internal/scheduler/tenant-routes";
-import { Policy, portRangeText, Tenant } from "@aether/core/internal/tenant/events";
-import { defaultPolicy } from "@aether/core/internal/tenant/policy";
-import { parseBytes, parseCpuMillis } from "@aether/core/internal/text/parse-amount";
-import { Name } from "@aether/core/internal/workload-spec/spec";
+import type { TenantShown } from "@aether/core/internal/workloads/scheduler/tenant-routes";
+import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/tenant/events";
+import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
+import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
+import { Name } from "@aether/core/internal/workloads/spec/spec";
 import type { Api, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { requireLevel } from "../context/require-level.ts";

@@ -1,6 +1,6 @@
 /** What nodes or a tenant have reserved, in words. */
-import type { Usage } from "@aether/core/internal/scheduler/shapes";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import type { Usage } from "@aether/core/internal/workloads/scheduler/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { Column } from "../shell/table.ts";
 
 export const dimensions = [

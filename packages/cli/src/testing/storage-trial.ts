@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { waitFor } from "../shell/wait.ts";
 import { Operator } from "./operator.ts";
 

@@ -1,5 +1,5 @@
 /** `aether version --check FILE`: does this bundle fit the cluster? */
-import { compareVersions } from "@aether/core/internal/upgrade/versions";
+import { compareVersions } from "@aether/core/internal/cluster/upgrade/versions";
 import { connect } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,6 +1,6 @@
 /** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FinalizeAnswer } from "@aether/core/internal/upgrade/routes";
+import type { FinalizeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
 import type { ClusterView } from "../members/members.ts";
 import type { Connection } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";

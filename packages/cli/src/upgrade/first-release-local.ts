@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { firstRelease, firstReleaseId } from "@aether/core/internal/upgrade/versions";
+import { firstRelease, firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
 import { runProgram } from "@aether/node/internal/release/archive";
 import { nothingSelected, ReleaseFolder } from "@aether/node/internal/release/folder";
 import { ownPlatform } from "@aether/node/internal/release/identify";

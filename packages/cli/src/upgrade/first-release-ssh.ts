@@ -2,8 +2,8 @@
 import { createReadStream } from "node:fs";
 import { hostOf } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { firstRelease, firstReleaseId } from "@aether/core/internal/upgrade/versions";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { firstRelease, firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { bundleMark, paths } from "@aether/node/internal/enrolment/start-script";
 import { nothingSelected, parseSelection } from "@aether/node/internal/release/folder";
 import type { MemberView } from "../members/members.ts";

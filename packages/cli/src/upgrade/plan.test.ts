@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { firstRelease } from "@aether/core/internal/upgrade/versions";
+import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { misfits, releaseBefore } from "./plan.ts";
 
 const member = ([id = "", previous]: readonly string[]) => {

@@ -1,7 +1,7 @@
 /** What an upgrade would do with a cluster as it is seen now, and what stands in its way. Pure. */
-import type { Release } from "@aether/core/internal/upgrade/release";
-import type { UpgradeRow } from "@aether/core/internal/upgrade/state";
-import { compareVersions, levelFault } from "@aether/core/internal/upgrade/versions";
+import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
+import { compareVersions, levelFault } from "@aether/core/internal/cluster/upgrade/versions";
 import type { ClusterView, MemberView } from "../members/members.ts";
 import { runningId } from "../cluster/versions.ts";
 

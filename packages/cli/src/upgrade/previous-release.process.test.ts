@@ -1,8 +1,8 @@
 /** A cluster of 0.5.0 reaches the present version while its old agents serve a visitor. The tests build on each other. */
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import type { DeployPlan } from "@aether/core/internal/application/shapes";
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { freePort } from "@aether/node/internal/agent/entrance/testing/instance";
 import { Load } from "../deploy/testing/load.ts";
 import { exit } from "../shell/failure.ts";

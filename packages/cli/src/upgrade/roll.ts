@@ -1,6 +1,6 @@
 /** The upgrade itself. Each step is chosen from the cluster as it is now, so another run, or a second terminal, goes on from anywhere. */
 import type { Reason } from "@aether/core/internal/kernel/command";
-import { firstReleaseId, versionOf } from "@aether/core/internal/upgrade/versions";
+import { firstReleaseId, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
 import { viewCluster, type MemberView } from "../members/members.ts";
 import { runningId } from "../cluster/versions.ts";
 import type { MemberAnswer } from "../context/api.ts";

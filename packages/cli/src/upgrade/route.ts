@@ -1,7 +1,7 @@
 /** How a release gets onto a member and is started there. Over its API, unless it is of the first release. */
 import { open } from "node:fs/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { bundlePartBytesMax } from "@aether/core/internal/upgrade/versions";
+import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Trial } from "@aether/node/internal/release/folder";
 import type { MemberView } from "../members/members.ts";
 import type { Api, MemberAnswer } from "../context/api.ts";

@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { exit } from "../shell/failure.ts";
 import { earlierCluster } from "../testing/earlier-cluster.ts";
 import { thirdFixture as previous } from "../testing/release-fixtures.ts";

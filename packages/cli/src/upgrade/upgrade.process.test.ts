@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { isAlive } from "@aether/cloud/internal/local/process-table";
 import { ReleaseFolder } from "@aether/node/internal/release/folder";
 import type { StatusView } from "../cluster/status.ts";

@@ -1,12 +1,12 @@
 /** `aether cluster upgrade`: chooses the release, shows the plan, and records beginning and end in the log. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/upgrade/commands";
+import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/cluster/upgrade/commands";
 import { randomUUID } from "node:crypto";
-import { UpgradeStarted } from "@aether/core/internal/upgrade/events";
-import { type Release } from "@aether/core/internal/upgrade/release";
-import type { UpgradeRow } from "@aether/core/internal/upgrade/state";
-import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/upgrade/versions";
+import { UpgradeStarted } from "@aether/core/internal/cluster/upgrade/events";
+import { type Release } from "@aether/core/internal/cluster/upgrade/release";
+import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
+import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { readUpgrade, releaseName, renderUpgrade, runningId, upgradeStatus } from "../cluster/versions.ts";
 import { connect, type Connection } from "../context/connection.ts";

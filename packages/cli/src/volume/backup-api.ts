@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { CatalogShown, JobShown } from "@aether/core/internal/volume-backup/shapes";
-import { snapshotNamePattern, volumeIdPattern } from "@aether/core/internal/volume-job/limits";
-import type { JobTask, Outcome } from "@aether/core/internal/volume-job/shapes";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { snapshotNamePattern, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import type { Api, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { withFeature } from "../context/with-feature.ts";

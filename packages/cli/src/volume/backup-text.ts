@@ -1,7 +1,7 @@
 /** Backups and jobs in words. */
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import type { CatalogShown, JobShown } from "@aether/core/internal/volume-backup/shapes";
-import type { Backup, Consistency } from "@aether/core/internal/volume-job/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { Backup, Consistency } from "@aether/core/internal/storage/job/shapes";
 import { momentText } from "../shell/moment.ts";
 
 export const consistencyText: Readonly<Record<Consistency, string>> = {

@@ -1,4 +1,4 @@
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { checkedVolume, runJob, withBackups } from "./backup-api.ts";
 import { consistencyText } from "./backup-text.ts";
 

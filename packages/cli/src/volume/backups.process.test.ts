@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { JobShown } from "@aether/core/internal/volume-backup/shapes";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { makeQuickRepository } from "@aether/node/internal/agent/volume-backup/testing/quick-repository";
 import { pathOf } from "@aether/node/internal/agent/volume-backup/testing/servers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

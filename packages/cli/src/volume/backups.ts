@@ -1,5 +1,5 @@
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import type { Backup } from "@aether/core/internal/volume-job/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import { momentText } from "../shell/moment.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";

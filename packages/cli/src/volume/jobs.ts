@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { JobShown } from "@aether/core/internal/volume-backup/shapes";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { momentText } from "../shell/moment.ts";
 import { printResult } from "../shell/result.ts";

@@ -1,8 +1,8 @@
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import { spanText } from "@aether/core/internal/text/span-text";
-import { isShared } from "@aether/core/internal/workload-spec/storage";
-import type { CatalogShown } from "@aether/core/internal/volume-backup/shapes";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import { allItems } from "../context/list-items.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,5 +1,5 @@
-import type { Backup, JobTask } from "@aether/core/internal/volume-job/shapes";
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
+import type { Backup, JobTask } from "@aether/core/internal/storage/job/shapes";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { readVolume } from "../placement/volumes.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";

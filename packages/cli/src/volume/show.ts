@@ -1,6 +1,6 @@
-import type { VolumeShown } from "@aether/core/internal/scheduler/shapes";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import { spanText } from "@aether/core/internal/text/span-text";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";

@@ -1,7 +1,7 @@
 /** Auctions as the log has them, read and drawn. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { AuctionEvent, Bid, Tally } from "@aether/core/internal/auction/events";
-import { tallyText } from "@aether/core/internal/auction/reasons";
+import type { AuctionEvent, Bid, Tally } from "@aether/core/internal/workloads/auction/events";
+import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
 import type { Api, EntryAnswer } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { momentText } from "../shell/moment.ts";

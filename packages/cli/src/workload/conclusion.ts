@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";
 import { readActiveAgents } from "../node/roster.ts";

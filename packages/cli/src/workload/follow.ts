@@ -1,6 +1,6 @@
 /** Follows a workload until it is ready or has stopped. A change of leader on the way is waited out. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { isOutage } from "../context/https-api.ts";
 import type { Api, Written } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

@@ -1,9 +1,9 @@
 /** A workload's events in words. Bookkeeping gets no line. */
-import type { AccessEvent } from "@aether/core/internal/access/events";
-import type { AuctionEvent } from "@aether/core/internal/auction/events";
-import type { PlacementEvent } from "@aether/core/internal/placement/events";
-import type { WorkloadEvent } from "@aether/core/internal/workload/events";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import type { AccessEvent } from "@aether/core/internal/workloads/exec/events";
+import type { AuctionEvent } from "@aether/core/internal/workloads/auction/events";
+import type { PlacementEvent } from "@aether/core/internal/workloads/placement/events";
+import type { WorkloadEvent } from "@aether/core/internal/workloads/workload/events";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { EntryAnswer } from "../context/api.ts";
 import { fenceStepText } from "../log/fence-text.ts";
 import { renderSteps, type Step } from "../log/steps-table.ts";

@@ -1,6 +1,6 @@
 import { eventCatalog } from "@aether/core/internal/catalog";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import type { InstanceShown } from "@aether/core/internal/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api, EntryAnswer } from "../context/api.ts";
 import { newestEntries } from "../log/newest-entries.ts";
 import { orNull, readWorkload } from "../placement/read.ts";

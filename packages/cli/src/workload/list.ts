@@ -1,4 +1,4 @@
-import type { WorkloadSummary } from "@aether/core/internal/scheduler/shapes";
+import type { WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
 import { allItems } from "../context/list-items.ts";
 import { changeLines, poll } from "../context/poll.ts";
 import { withStaleReads } from "../context/stale-reads.ts";

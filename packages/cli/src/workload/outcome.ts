@@ -1,6 +1,6 @@
 /** What a command that has started a workload makes of its state. */
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
-import { hasCheck } from "@aether/core/internal/workload-spec/checks";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
 
 /** It counts once it has lasted `holdMs`. */
 export type Outcome = { readonly holdMs: number } & (

@@ -1,9 +1,9 @@
 /** Turns the paths, names and tags of a workload file into digests. */
 import { basename } from "node:path";
-import type { ParsedWorkload, Source } from "@aether/core/internal/workload-file/parse";
-import { kindOf, toSpec, type Pinned } from "@aether/core/internal/workload-file/to-spec";
-import { level6Keys } from "@aether/core/internal/workload-spec/level6";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
+import { kindOf, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/artifact-folder";
 import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
 import { readProcessors } from "../artifact/processors.ts";

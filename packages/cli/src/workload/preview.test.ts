@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseBlueprint } from "@aether/core/internal/blueprint/parse";
+import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import type { Api } from "../context/api.ts";
 import { blueprintText, previewOf } from "../deploy/preview.ts";
 import { exit, Failure } from "../shell/failure.ts";

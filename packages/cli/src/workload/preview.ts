@@ -1,12 +1,12 @@
 /** What a dry run says would run. */
 import { durationText } from "@aether/core/internal/config/backup-settings";
-import { lastingPorts } from "@aether/core/internal/service/address";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import type { ParsedWorkload } from "@aether/core/internal/workload-file/parse";
-import { toSpec } from "@aether/core/internal/workload-file/to-spec";
-import { checksOf, type Check } from "@aether/core/internal/workload-spec/checks";
-import { nextDueTime } from "@aether/core/internal/workload-spec/schedule";
-import type { Template, WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { checksOf, type Check } from "@aether/core/internal/workloads/spec/checks";
+import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { momentText } from "../shell/moment.ts";
 import { commandText, factLines, specFacts } from "./spec-text.ts";
 

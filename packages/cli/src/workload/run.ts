@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ParsedWorkload } from "@aether/core/internal/workload-file/parse";
+import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { Written } from "../context/api.ts";
 import { readContexts } from "../context/contexts.ts";
 import { readWorkload } from "../placement/read.ts";

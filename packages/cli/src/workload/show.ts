@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
-import { isTiedToNode } from "@aether/core/internal/workload-spec/lease";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { isTiedToNode } from "@aether/core/internal/workloads/spec/lease";
 import { readTarget } from "../access/instances.ts";
 import type { Api } from "../context/api.ts";
 import { poll } from "../context/poll.ts";

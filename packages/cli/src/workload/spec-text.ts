@@ -1,9 +1,9 @@
 /** A spec in words. */
 import { durationText } from "@aether/core/internal/config/backup-settings";
 import { isDeepStrictEqual } from "node:util";
-import type { Amounts } from "@aether/core/internal/bid/protocol";
-import { quoted } from "@aether/core/internal/text/shell-quote";
-import type { Template, WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { limitsText } from "../node/profile.ts";
 import { printable } from "../shell/printable.ts";
 

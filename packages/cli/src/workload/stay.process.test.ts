@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
-import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { Launcher } from "@aether/node/internal/agent/runtime/launcher";
 import { textIn } from "@aether/node/internal/agent/telemetry/reading";
 import { agentFolder } from "@aether/node/internal/configuration/agent-folder";

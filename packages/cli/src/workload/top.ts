@@ -1,5 +1,5 @@
 /** `aether workload top [WORKLOAD]`: what each instance uses. */
-import type { InstanceUsageShown } from "@aether/core/internal/scheduler/usage";
+import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
 import { poll } from "../context/poll.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { paintState } from "../placement/text.ts";

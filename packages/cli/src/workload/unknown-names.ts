@@ -1,12 +1,12 @@
 /** Secrets and services that a file names, and that the cluster lacks. They may come later, so this only warns. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ServiceShown } from "@aether/core/internal/application/shapes";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import type { StoreShown } from "@aether/core/internal/secret-store/routes";
-import type { SecretListed } from "@aether/core/internal/secret/routes";
-import type { ServiceSummary } from "@aether/core/internal/service/routes";
-import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workload-spec/secrets";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
+import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
+import type { ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
+import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { Api } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { orNull } from "../placement/read.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { AuctionWon, type Bid } from "@aether/core/internal/auction/events";
-import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
-import { retryMs } from "@aether/core/internal/scheduler/show";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { AuctionWon, type Bid } from "@aether/core/internal/workloads/auction/events";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { retryMs } from "@aether/core/internal/workloads/scheduler/show";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Api } from "../context/api.ts";
 import { Evacuation } from "../placement/evacuation.ts";
 import { painter } from "../shell/shell.ts";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { errnoOf } from "../local/durable-file.ts";
 import type { Logins } from "./logins.ts";
 import { lastWords, plainLines } from "./program.ts";

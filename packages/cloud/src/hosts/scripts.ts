@@ -1,5 +1,5 @@
 /** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/hosts.md has their files. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Installation } from "./installations.ts";
 
 export const claimFile = "/etc/aether/instance.json";

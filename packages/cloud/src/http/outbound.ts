@@ -6,7 +6,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { proxyFor, type Environment, type Proxy } from "./proxy.ts";
 import { trustSystemAuthorities } from "./system-authorities.ts";
 

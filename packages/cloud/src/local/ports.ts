@@ -1,6 +1,6 @@
 /** Loopback ports for local daemons. */
 import { createServer } from "node:net";
-import { agentPortOffset } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentPortOffset } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 
 /** Below the range that Linux hands out for outgoing connections, so that a port stays ours while its daemon is down. */
 const range = { first: 20_000, count: 10_000 };

@@ -2,7 +2,7 @@
  * HashiCorp Vault's KV engine, version 2, with a login by AppRole. Paths, fields and status codes are those of
  * https://developer.hashicorp.com/vault/api-docs (`auth/approle`, `auth/token`, `secret/kv/kv-v2`).
  */
-import type { Vault } from "@aether/core/internal/secret-store/events";
+import type { Vault } from "@aether/core/internal/workloads/secret-store/events";
 import { make as redact } from "effect/Redacted";
 import { CloudFailure, type Without } from "../contract/failure.ts";
 import { exchange, Pool } from "../http/outbound.ts";

@@ -1,6 +1,6 @@
 /** Functions that versions 0.1.0 and 0.2.0 exported. No route uses them: routes declare `read`, `list` and `command`. */
 import { RecordDrill } from "../core/backup-job/commands.ts";
-import type * as shapes from "@aether/core/internal/backup-job/shapes";
+import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { theCluster } from "../core/cluster/state.ts";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";

@@ -2,8 +2,8 @@
 import * as Schema from "effect/Schema";
 import { Count, named, pageOfLog, RestartAnswer, TrueOrFalse } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
-import { AgentSummary } from "../roster/summary.ts";
-import { MemberRelease } from "../upgrade/release.ts";
+import { AgentSummary } from "../maintenance/nodes/summary.ts";
+import { MemberRelease } from "../cluster/upgrade/release.ts";
 import { logLinesMax } from "./log-limit.ts";
 
 const everyone = ["member", "agent", "operator", "viewer"] as const;

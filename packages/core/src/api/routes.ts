@@ -1,11 +1,11 @@
 /** Every route of the API: those of the registered nouns, and the few that belong to no single noun. */
-import { verdictRoutes } from "../health/routes.ts";
+import { verdictRoutes } from "../monitoring/health/routes.ts";
 import type { Route, RouteGroup } from "../kernel/route.ts";
-import { overviewRoutes } from "../overview/routes.ts";
-import { rebalanceRoutes } from "../rebalance/routes.ts";
+import { overviewRoutes } from "../monitoring/overview/routes.ts";
+import { rebalanceRoutes } from "../workloads/rebalance/routes.ts";
 import { registry } from "../registry.ts";
-import { rosterRoutes } from "../roster/routes.ts";
-import { telemetryRoutes } from "../telemetry/routes.ts";
+import { rosterRoutes } from "../maintenance/nodes/routes.ts";
+import { telemetryRoutes } from "../monitoring/telemetry/routes.ts";
 import { feedRoutes, logRoutes } from "./log-routes.ts";
 import { diagnosticRoutes, healthRoutes, memberRoutes } from "./member-routes.ts";
 import { peerRoutes } from "./peer-routes.ts";

@@ -1,5 +1,5 @@
 /** When the cluster backs itself up and where to: one set of defaults and rules for cluster.toml and the daemon's file. */
-import { parseDurationMs } from "../text/parse-duration.ts";
+import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 
 export interface BackupSettings {
   /** Whether it backs up by itself; asked for, it does in any case. */

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { between } from "../kernel/fields.ts";
 import { providers } from "../kernel/grammar.ts";
-import { parseDurationMs } from "../text/parse-duration.ts";
+import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 import { key, orDefault, word } from "./key-doc.ts";
 
 const agentPort = " Agents must reach `node_port` + 1000 on the members.";

@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema";
 import * as SchemaIssue from "effect/SchemaIssue";
 import type { Provider } from "../kernel/grammar.ts";
 import { nearest } from "../kernel/nearest.ts";
-import { unquoted } from "../text/parse-amount.ts";
+import { unquoted } from "../kernel/text/parse-amount.ts";
 import { durationText, type BackupSettings } from "./backup-settings.ts";
 import { cloudFaults, withEnvironment } from "./cloud-rules.ts";
 import { cloudNames, settingsOf, storedSections, type CloudSettings } from "./cloud-settings.ts";

@@ -5,7 +5,7 @@
 import * as Schema from "effect/Schema";
 import { between } from "../kernel/fields.ts";
 import { clusterName } from "../kernel/grammar.ts";
-import { parseDurationMs } from "../text/parse-duration.ts";
+import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 import { backupDefaults, backupRanges, durationText, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
 import { aws, azure, cloud, gcp, hetzner } from "./cloud-sections.ts";
 import { hosts } from "./hosts-section.ts";

@@ -5,7 +5,7 @@ import { jsonEqual, jsonFault } from "./json.ts";
 import { editDistance, nearest } from "./nearest.ts";
 import { makePlainWorld } from "./plain-world.ts";
 import { registry } from "../registry.ts";
-import { SettingChanged } from "../setting/events.ts";
+import { SettingChanged } from "../cluster/setting/events.ts";
 import { admittedJson } from "../testing/admitted-json.ts";
 
 describe("names", () => {

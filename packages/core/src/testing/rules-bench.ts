@@ -2,7 +2,7 @@
 import type { Command, DecideContext, Rejection } from "../kernel/command.ts";
 import type { DomainEvent, Identity } from "../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../kernel/plain-world.ts";
-import type { NodeRow } from "../node/state.ts";
+import type { NodeRow } from "../cluster/member/state.ts";
 import { registry } from "../registry.ts";
 
 export const operator: Identity = { name: "ops", role: "operator" };

@@ -1,5 +1,5 @@
 /** Requests to the member that the page is talking to. */
-import type * as protocol from "@aether/core/internal/dashboard/protocol";
+import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import { state, update, type Problem } from "./state.ts";
 
 const tokenKey = "aether-token";

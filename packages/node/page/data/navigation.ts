@@ -1,6 +1,6 @@
 /** The address decides what is shown: the view, its filters and the moment. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Overview } from "@aether/core/internal/overview/shapes";
+import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { merged } from "../text/merge.ts";
 import { hashOf, parsePlace, withQuery, type Place } from "../text/place.ts";
 import { call, problemOf } from "./api.ts";

@@ -1,5 +1,5 @@
 /** Signing in by a link's code or a kept token, and signing out. */
-import type * as protocol from "@aether/core/internal/dashboard/protocol";
+import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import { sentenceCase } from "../text/words.ts";
 import { call, endSession, hasToken, keepToken, problemOf, request } from "./api.ts";
 import { update } from "./state.ts";

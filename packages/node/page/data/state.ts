@@ -1,6 +1,6 @@
 /** All that the page knows outside its components. Every change draws the page again. */
-import type { SessionAnswer } from "@aether/core/internal/dashboard/protocol";
-import type { Overview } from "@aether/core/internal/overview/shapes";
+import type { SessionAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { parsePlace, type Place } from "../text/place.ts";
 
 /** As the API refuses. */

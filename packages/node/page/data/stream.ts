@@ -1,7 +1,7 @@
 /** The page's one stream. When its member fails, it goes on at the next. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { SessionAnswer } from "@aether/core/internal/dashboard/protocol";
-import type { OverviewFrame } from "@aether/core/internal/overview/shapes";
+import type { SessionAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
 import { merged } from "../text/merge.ts";
 import { withQuery } from "../text/place.ts";
 import { endSession, isAtHome, origins, request, turnToNextMember } from "./api.ts";

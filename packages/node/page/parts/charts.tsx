@@ -1,7 +1,7 @@
 /** A node's telemetry over time. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { KeptMeasure } from "@aether/core/internal/telemetry/measures";
-import type { Series } from "@aether/core/internal/telemetry/routes";
+import type { KeptMeasure } from "@aether/core/internal/monitoring/telemetry/measures";
+import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { setFilter } from "../data/navigation.ts";
 import { isPast, shown, state } from "../data/state.ts";

@@ -1,6 +1,6 @@
 /** Entries of the log as sentences, newest first. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { BriefEntry, Found } from "@aether/core/internal/overview/shapes";
+import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";
 import { useState } from "preact/hooks";
 import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";

@@ -1,5 +1,5 @@
 /** The fleet in groups. Few nodes are links with their names; many are cells on a canvas, and each group links to its list. */
-import type { NodeLine } from "@aether/core/internal/overview/shapes";
+import type { NodeLine } from "@aether/core/internal/monitoring/overview/shapes";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { href, setFilter } from "../data/navigation.ts";
 import { shown, state } from "../data/state.ts";

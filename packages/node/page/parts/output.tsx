@@ -1,7 +1,7 @@
 /** The output of an instance, live (docs/internals/streams.md). */
-import type { LogsRequest } from "@aether/core/internal/access/routes";
+import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { InstanceShown } from "@aether/core/internal/scheduler/shapes";
+import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { openSocket } from "../data/api.ts";
 import { state, type Problem } from "../data/state.ts";

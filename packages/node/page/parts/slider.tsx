@@ -1,6 +1,6 @@
 /** Chooses the moment that every view shows. It moves by entries, because nothing changes between two. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Moments } from "@aether/core/internal/overview/shapes";
+import type { Moments } from "@aether/core/internal/monitoring/overview/shapes";
 import { useEffect, useState } from "preact/hooks";
 import { call, problemOf } from "../data/api.ts";
 import { adjust } from "../data/navigation.ts";

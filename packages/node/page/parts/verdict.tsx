@@ -1,9 +1,9 @@
 /** What is wrong, each with the button or the command that helps. */
-import type { Statement } from "@aether/core/internal/alert/events";
-import type { AlertList } from "@aether/core/internal/alert/shapes";
+import type { Statement } from "@aether/core/internal/monitoring/alert/events";
+import type { AlertList } from "@aether/core/internal/monitoring/alert/shapes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Reason } from "@aether/core/internal/health/shapes";
-import type { Overview } from "@aether/core/internal/overview/shapes";
+import type { Reason } from "@aether/core/internal/monitoring/health/shapes";
+import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { isPast, shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import { toneOf } from "../text/tones.ts";

@@ -1,5 +1,5 @@
 /** Applies the frames of the overview's stream. */
-import type { NodeLine, Overview, OverviewFrame } from "@aether/core/internal/overview/shapes";
+import type { NodeLine, Overview, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
 
 const entriesMax = 200;
 

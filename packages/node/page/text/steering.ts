@@ -1,5 +1,5 @@
 /** What a person may do to a deployment. A test holds this against the rules of core. */
-import type { DeploymentSummary } from "@aether/core/internal/application/shapes";
+import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 
 export type Verb = "promote" | "pause" | "resume" | "complete" | "rollback";
 

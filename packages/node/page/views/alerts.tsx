@@ -7,7 +7,7 @@ import type {
   EpisodeShown,
   SilenceList,
   SilenceShown,
-} from "@aether/core/internal/alert/shapes";
+} from "@aether/core/internal/monitoring/alert/shapes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { useWorld } from "../data/use-read.ts";
 import { Action, Field } from "../parts/action.tsx";

@@ -1,6 +1,6 @@
 /** The backups, and what a restore of one would change. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { BackupsAnswer, RestorePlan } from "@aether/core/internal/backup-job/shapes";
+import type { BackupsAnswer, RestorePlan } from "@aether/core/internal/cluster/backup-job/shapes";
 import { href } from "../data/navigation.ts";
 import { isPast, mayChange, shown } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";

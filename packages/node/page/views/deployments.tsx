@@ -1,7 +1,7 @@
 /** The list of deployments, and one with both versions side by side. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/application/shapes";
-import type { Counts, Judgement } from "@aether/core/internal/deployment/judge";
+import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/delivery/application/shapes";
+import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/judge";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import { Action, Field } from "../parts/action.tsx";

@@ -1,7 +1,7 @@
 /** The list of machines, and one with its lifecycle and why it waits. What wipes a disk is left to the command, which names the disks. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Explanation, MachineDetail, MachineShown } from "@aether/core/internal/machine/shapes";
-import type { Phase } from "@aether/core/internal/machine/transitions";
+import type { Explanation, MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import type { Phase } from "@aether/core/internal/metal/machine/transitions";
 import { isPast } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";

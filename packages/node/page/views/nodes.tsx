@@ -1,8 +1,8 @@
 /** The list of nodes, which is also the map for keyboards and screen readers, and one node. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown } from "@aether/core/internal/fence/shapes";
-import type { NodeAnswer } from "@aether/core/internal/roster/node";
-import type { NodeInstances } from "@aether/core/internal/scheduler/routes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
+import type { NodeInstances } from "@aether/core/internal/workloads/scheduler/routes";
 import { useMemo } from "preact/hooks";
 import { shown, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";

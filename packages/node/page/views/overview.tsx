@@ -1,6 +1,6 @@
 /** The first screen: is the fleet well, what waits for a person, and what is going on. All of it comes from the stream. */
-import type { Verdict } from "@aether/core/internal/health/shapes";
-import type { Operation } from "@aether/core/internal/overview/shapes";
+import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
+import type { Operation } from "@aether/core/internal/monitoring/overview/shapes";
 import { href } from "../data/navigation.ts";
 import { isPast, shown, state } from "../data/state.ts";
 import { Bar, Card, Command, Empty, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";

@@ -4,11 +4,11 @@ import {
   successionStatement,
   type Frame,
   type MemberFrame,
-} from "@aether/core/internal/agent-protocol/frames";
-import type { Report } from "@aether/core/internal/agent/events";
-import { bidTopic } from "@aether/core/internal/bid/protocol";
+} from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { Report } from "@aether/core/internal/cluster/agent/events";
+import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
-import { needsLease } from "@aether/core/internal/workload-spec/lease";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { addedAddresses } from "./join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./receipts.ts";

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { NotificationJson } from "@aether/core/internal/receiver/text";
+import type { NotificationJson } from "@aether/core/internal/monitoring/receiver/text";
 
 export const alertCommandTopic = "alert-command";
 export const commandMs = 20_000;

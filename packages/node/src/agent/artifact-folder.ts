@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { appendFile, chmod, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { digestPattern, hexOf, partBytes } from "@aether/core/internal/artifact/names";
+import { digestPattern, hexOf, partBytes } from "@aether/core/internal/workloads/artifact/names";
 
 /** Where an artifact can be read. `bytes` is the size of the whole, and `body` begins at `offset`. */
 export interface ArtifactSource {

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { chmod, open, rm } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
-import type { AgentWarning } from "@aether/core/internal/agent/events";
-import type { Duty } from "@aether/core/internal/node/transitions";
+import type { AgentWarning } from "@aether/core/internal/cluster/agent/events";
+import type { Duty } from "@aether/core/internal/cluster/member/transitions";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 
 export type ControlRequest =

@@ -1,8 +1,8 @@
 /** An agent's connections: TLS first, then a check of the server, and only then the websocket. */
 import type { KeyObject } from "node:crypto";
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
-import { agentAddressOf, sessionAlpn, sessionPath } from "@aether/core/internal/agent-protocol/endpoint";
-import { memberFrameBytesMax, type Link } from "@aether/core/internal/agent-protocol/frames";
+import { agentAddressOf, sessionAlpn, sessionPath } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { memberFrameBytesMax, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { WebSocket } from "ws";
 import { clusterOfMember, keysOf } from "./keys.ts";

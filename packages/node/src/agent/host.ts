@@ -1,6 +1,6 @@
 /** What the program around an agent hands to it, and how the agent's process fails. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { AgentPorts } from "./ports.ts";
 
 export interface AgentHost {

@@ -1,5 +1,5 @@
 /** What a person or a unit's environment gives for a join. No message repeats a text that could be the token. */
-import { parseToken, type Token } from "@aether/core/internal/agent-protocol/token";
+import { parseToken, type Token } from "@aether/core/internal/cluster/agent-protocol/token";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import { AgentFault } from "./host.ts";

@@ -1,8 +1,8 @@
 /** One attempt to join: the token's secret goes only to a server that the token's own pin proves. */
 import { createSecureContext, type TLSSocket } from "node:tls";
-import { agentAddressOf, sessionAlpn } from "@aether/core/internal/agent-protocol/endpoint";
-import { parseMemberFrame, type AgentFrame } from "@aether/core/internal/agent-protocol/frames";
-import type { Token } from "@aether/core/internal/agent-protocol/token";
+import { agentAddressOf, sessionAlpn } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { parseMemberFrame, type AgentFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { Token } from "@aether/core/internal/cluster/agent-protocol/token";
 import { openLink } from "./dial.ts";
 import { certificateRequest, clusterOfMember, pinOf } from "./keys.ts";
 import type { AgentIdentity } from "./ports.ts";

@@ -10,7 +10,7 @@ import {
   X509Certificate,
   type KeyObject,
 } from "node:crypto";
-import { tokenText } from "@aether/core/internal/agent-protocol/token";
+import { tokenText } from "@aether/core/internal/cluster/agent-protocol/token";
 
 export const makeKey = (): string =>
   generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();

@@ -1,4 +1,4 @@
-import { agentFrameBytesMax } from "@aether/core/internal/agent-protocol/frames";
+import { agentFrameBytesMax } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { expect, it } from "vitest";
 import { LogTail } from "../process/log-tail.ts";
 import { answerLog } from "./log-topic.ts";

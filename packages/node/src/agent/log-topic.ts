@@ -1,5 +1,5 @@
 /** The question "log": `{lines, after?}` gives the newest lines, or those behind the `next` of an earlier answer. */
-import { agentFrameBytesMax } from "@aether/core/internal/agent-protocol/frames";
+import { agentFrameBytesMax } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { AgentHost } from "./host.ts";
 
 export function answerLog(read: AgentHost["readLog"], body: unknown): { readonly lines: string[]; readonly next: number } {

@@ -1,4 +1,4 @@
-import type { MachineIdentity } from "@aether/core/internal/hardware/inventory";
+import type { MachineIdentity } from "@aether/core/internal/metal/hardware/inventory";
 import { expect, it } from "vitest";
 import { checkMachine } from "./machine-check.ts";
 

@@ -1,6 +1,6 @@
 /** Tells a reboot from a copy of the disk, by the hardware on which the data folder was first used (docs/internals/leases.md). */
 import { join } from "node:path";
-import type { MachineIdentity } from "@aether/core/internal/hardware/inventory";
+import type { MachineIdentity } from "@aether/core/internal/metal/hardware/inventory";
 import { machineFile, type AgentFolder } from "./folder.ts";
 import type { AgentPorts } from "./ports.ts";
 import { reasonOf } from "./work/record.ts";

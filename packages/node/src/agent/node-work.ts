@@ -1,15 +1,15 @@
 /** The supervisor and the bidder on a real machine. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { VolumeAccess } from "@aether/core/internal/access/routes";
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
-import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/bid/protocol";
-import { answerOf } from "@aether/core/internal/bid/score";
+import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
+import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
+import { answerOf } from "@aether/core/internal/workloads/bid/score";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import type { CpuAnswer } from "@aether/core/internal/scaling/cpu-topic";
-import type { CopyOrder, VolumeOrder } from "@aether/core/internal/volume/order";
-import { artifactsOf } from "@aether/core/internal/workload-spec/artifacts";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
+import type { CopyOrder, VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { ArtifactCache } from "./artifact-cache.ts";
 import { Meter } from "./bid/meter.ts";
 import { Needs, probeNeed } from "./bid/needs.ts";

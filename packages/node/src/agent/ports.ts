@@ -1,6 +1,6 @@
 /** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
-import type { Frame, Horizon, Link } from "@aether/core/internal/agent-protocol/frames";
-import type { AgentWarning, Report } from "@aether/core/internal/agent/events";
+import type { Frame, Horizon, Link } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { AgentWarning, Report } from "@aether/core/internal/cluster/agent/events";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 
 /** Who the agent is. Its private key is the dialler's. */

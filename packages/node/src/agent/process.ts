@@ -1,13 +1,13 @@
 /** The life of an agent's process: it locks the folder, joins if it must, and runs until it is stopped or has ended. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import { bidTopic, type Announcement } from "@aether/core/internal/bid/protocol";
-import { probeTopic, type Probe } from "@aether/core/internal/service/probe";
-import { challengeTopic } from "@aether/core/internal/certificate/view";
-import { trafficTopic } from "@aether/core/internal/routing/counters";
-import { cpuTopic } from "@aether/core/internal/scaling/cpu-topic";
-import { usageTopic } from "@aether/core/internal/scheduler/usage-topic";
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { bidTopic, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
+import { probeTopic, type Probe } from "@aether/core/internal/delivery/discovery/probe";
+import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
+import { trafficTopic } from "@aether/core/internal/delivery/routing/counters";
+import { cpuTopic } from "@aether/core/internal/delivery/scaling/cpu-topic";
+import { usageTopic } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";

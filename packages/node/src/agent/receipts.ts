@@ -1,5 +1,5 @@
 /** Which states the cluster has recorded. One frame is under way at a time, and it holds each thing's newest state. */
-import { agentFrameBytesMax, receiptsMax, type Frame } from "@aether/core/internal/agent-protocol/frames";
+import { agentFrameBytesMax, receiptsMax, type Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import type { AgentPorts } from "./ports.ts";
 

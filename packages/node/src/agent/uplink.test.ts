@@ -1,6 +1,6 @@
 /** 5,000 real uplinks in virtual time, against members whose handshakes cost what docs/speed.md has measured. */
-import type { Link } from "@aether/core/internal/agent-protocol/frames";
-import { beatMs, giveWayMs, leaseMs, relayMs } from "@aether/core/internal/agent-protocol/times";
+import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { beatMs, giveWayMs, leaseMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { idlePorts } from "../testing/test-agent.ts";
 import type { AgentIdentity, AgentPorts, DialEvents } from "./ports.ts";

@@ -6,8 +6,8 @@ import {
   type Horizon,
   type Link,
   type MemberFrame,
-} from "@aether/core/internal/agent-protocol/frames";
-import { beatMs as usualBeatMs, confirmMs, timeScale } from "@aether/core/internal/agent-protocol/times";
+} from "@aether/core/internal/cluster/agent-protocol/frames";
+import { beatMs as usualBeatMs, confirmMs, timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { AgentIdentity, AgentPorts } from "./ports.ts";
 
 export interface UplinkOwner {

@@ -1,7 +1,7 @@
 /** The agent's view: how frames change it, and what the agent itself reads in it. */
 import { isDeepStrictEqual } from "node:util";
-import type { Frame } from "@aether/core/internal/agent-protocol/frames";
-import type { OwnView } from "@aether/core/internal/agent/view";
+import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { OwnView } from "@aether/core/internal/cluster/agent/view";
 import type { Orders, View } from "./ports.ts";
 
 export const emptyView: View = { epoch: { generation: 0, index: 0 }, things: {}, refused: [] };

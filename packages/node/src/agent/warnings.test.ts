@@ -1,5 +1,5 @@
 /** From a line in an agent's log to the condition of its node, between the real agent and hub. */
-import { agentWarning } from "@aether/core/internal/agent/conditions";
+import { agentWarning } from "@aether/core/internal/cluster/agent/conditions";
 import { beforeEach, expect, it } from "vitest";
 import { PlaceJob } from "../sessions/testing/job-noun.ts";
 import { joinBox, type LabBox } from "../sessions/testing/lab-box.ts";

@@ -1,5 +1,5 @@
 /** Keeps those warnings of an agent's log that an operator must hear of, for as long as they hold. Its receipt takes them to the alerts. */
-import type { AgentWarning } from "@aether/core/internal/agent/events";
+import type { AgentWarning } from "@aether/core/internal/cluster/agent/events";
 import type { AgentClock, AgentPorts } from "./ports.ts";
 
 type Log = AgentPorts["log"];

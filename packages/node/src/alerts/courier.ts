@@ -1,18 +1,18 @@
 /** Serves one receiver for one leadership, one step at a time. Its own times are monotonic. */
-import { alerts, type Alert } from "@aether/core/internal/alert/state";
+import { alerts, type Alert } from "@aether/core/internal/monitoring/alert/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import {
   OrderNotification,
   RecordHeartbeat,
   RecordNotification,
   RecordReceiverTest,
-} from "@aether/core/internal/receiver/commands";
-import { clusterOf } from "@aether/core/internal/receiver/decide";
-import type { Message } from "@aether/core/internal/receiver/events";
-import { standingOf } from "@aether/core/internal/receiver/news";
-import { receivers, type ReceiverRow } from "@aether/core/internal/receiver/state";
-import type { Target } from "@aether/core/internal/receiver/target";
-import { keyOf, type Notification } from "@aether/core/internal/receiver/text";
+} from "@aether/core/internal/monitoring/receiver/commands";
+import { clusterOf } from "@aether/core/internal/monitoring/receiver/decide";
+import type { Message } from "@aether/core/internal/monitoring/receiver/events";
+import { standingOf } from "@aether/core/internal/monitoring/receiver/news";
+import { receivers, type ReceiverRow } from "@aether/core/internal/monitoring/receiver/state";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import { keyOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import type { Clock } from "@aether/raft/internal/types";
 import { BackOff } from "../runner/back-off.ts";
 import type { ControllerContext } from "../runner/controller.ts";

@@ -4,9 +4,9 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { Message } from "@aether/core/internal/receiver/events";
-import type { Target } from "@aether/core/internal/receiver/target";
-import { message as sample } from "@aether/core/internal/receiver/testing/samples";
+import type { Message } from "@aether/core/internal/monitoring/receiver/events";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import { message as sample } from "@aether/core/internal/monitoring/receiver/testing/samples";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { deliver } from "./deliver.ts";
 import { signatureOf } from "./requests.ts";

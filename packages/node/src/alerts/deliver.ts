@@ -2,8 +2,8 @@
 import { open, OutboundFault } from "@aether/cloud/internal/http/outbound";
 import { BadProxySetting } from "@aether/cloud/internal/http/proxy";
 import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
-import type { Target } from "@aether/core/internal/receiver/target";
-import { jsonOf, type Notification } from "@aether/core/internal/receiver/text";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import { jsonOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import { alertCommandTopic, commandMs, runAlertCommand } from "../agent/alert-command.ts";
 import { version } from "../process/version.ts";
 import type { Question, Reply } from "../sessions/questions.ts";

@@ -1,11 +1,11 @@
 /** Runs the judge of alert rules on every member, and submits its commands on the leader (docs/internals/alerts.md). */
-import { alertsLevel } from "@aether/core/internal/alert/names";
-import { Judge, judgedNouns } from "@aether/core/internal/alert-judge/judge";
-import type { MemberFaults } from "@aether/core/internal/alert-rule/member-faults";
-import { conditionsOf } from "@aether/core/internal/alert-rule/rules";
-import { clusters, theCluster } from "@aether/core/internal/cluster/state";
+import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
+import { Judge, judgedNouns } from "@aether/core/internal/monitoring/alert-evaluation/judge";
+import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
+import { conditionsOf } from "@aether/core/internal/monitoring/alert-rule/rules";
+import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import type { SampleFeed } from "@aether/core/internal/telemetry/measures";
+import type { SampleFeed } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Clock } from "@aether/raft/internal/types";
 import type { NodeController } from "../runner/controller.ts";
 

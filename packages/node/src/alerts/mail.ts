@@ -1,8 +1,8 @@
 /** Sends a message by SMTP, as plain text. Only a leader that has such a receiver loads this. */
 import { Socket } from "node:net";
 import { hostname as ownName } from "node:os";
-import type { Target } from "@aether/core/internal/receiver/target";
-import { textOf, titleOf, type Notification } from "@aether/core/internal/receiver/text";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import { textOf, titleOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import { createTransport } from "nodemailer";
 import type { Outcome } from "./courier.ts";
 

@@ -1,12 +1,12 @@
 /** The shipped controller over a world of rules, with time that the test moves. */
-import { AlertBench, minutes } from "@aether/core/internal/alert-judge/testing/alert-bench";
-import { AcknowledgeAlerts, SilenceAlerts } from "@aether/core/internal/alert/commands";
-import { PauseReceiver, ResumeReceiver, SetReceiver } from "@aether/core/internal/receiver/commands";
-import { receiver } from "@aether/core/internal/receiver/receiver";
-import { receivers } from "@aether/core/internal/receiver/state";
-import type { ReceiverSpec } from "@aether/core/internal/receiver/target";
-import { spec } from "@aether/core/internal/receiver/testing/samples";
-import { textOf, titleOf, type Notification } from "@aether/core/internal/receiver/text";
+import { AlertBench, minutes } from "@aether/core/internal/monitoring/alert-evaluation/testing/alert-bench";
+import { AcknowledgeAlerts, SilenceAlerts } from "@aether/core/internal/monitoring/alert/commands";
+import { PauseReceiver, ResumeReceiver, SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
+import { receiver } from "@aether/core/internal/monitoring/receiver/receiver";
+import { receivers } from "@aether/core/internal/monitoring/receiver/state";
+import type { ReceiverSpec } from "@aether/core/internal/monitoring/receiver/target";
+import { spec } from "@aether/core/internal/monitoring/receiver/testing/samples";
+import { textOf, titleOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";
 import { expect, it } from "vitest";

@@ -1,7 +1,7 @@
 /** The leader's controller of receivers: it orders messages, sends them, and records how that went (docs/internals/alerts.md). */
-import { alerts } from "@aether/core/internal/alert/state";
+import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import { changedIds } from "@aether/core/internal/kernel/controller";
-import { receivers } from "@aether/core/internal/receiver/state";
+import { receivers } from "@aether/core/internal/monitoring/receiver/state";
 import type { NodeController } from "../runner/controller.ts";
 import { Courier, type CourierPorts } from "./courier.ts";
 

@@ -1,7 +1,7 @@
 /** Which members this one hears and what they say of themselves, by the rounds of peer statuses. They go on without a quorum. */
-import type { MemberFaults } from "@aether/core/internal/alert-rule/member-faults";
-import type { MemberSight } from "@aether/core/internal/health/verdict";
-import { joinedMembers, memberByNumber } from "@aether/core/internal/node/state";
+import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
+import type { MemberSight } from "@aether/core/internal/monitoring/health/verdict";
+import { joinedMembers, memberByNumber } from "@aether/core/internal/cluster/member/state";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "../member/peer-status.ts";
 

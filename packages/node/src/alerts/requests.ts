@@ -1,8 +1,16 @@
 /** The HTTP requests that carry a message to each kind of receiver. Nothing in a message becomes markup or a mention. */
 import { createHmac } from "node:crypto";
-import { incidentsOf, opensIncident } from "@aether/core/internal/receiver/incidents";
-import type { Target } from "@aether/core/internal/receiver/target";
-import { cut, groupText, groupTitle, jsonOf, textOf, titleOf, type Notification } from "@aether/core/internal/receiver/text";
+import { incidentsOf, opensIncident } from "@aether/core/internal/monitoring/receiver/incidents";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import {
+  cut,
+  groupText,
+  groupTitle,
+  jsonOf,
+  textOf,
+  titleOf,
+  type Notification,
+} from "@aether/core/internal/monitoring/receiver/text";
 
 export type HttpTarget = Exclude<Target, { readonly type: "email" | "command" }>;
 

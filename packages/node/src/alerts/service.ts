@@ -1,7 +1,7 @@
 /** A daemon's controllers of alerts: the judge, and the way to the receivers. */
 import { dirname } from "node:path";
 import { registry } from "@aether/core/internal/registry";
-import type { SampleFeed } from "@aether/core/internal/telemetry/measures";
+import type { SampleFeed } from "@aether/core/internal/monitoring/telemetry/measures";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { NodeController } from "../runner/controller.ts";
 import type { CourierPorts } from "./courier.ts";

@@ -1,6 +1,6 @@
 /** Which artifacts the kept backups name. */
-import { artifactBackup, isDesiredArtifact } from "@aether/core/internal/artifact/restore";
-import { parseThing } from "@aether/core/internal/backup/thing-files";
+import { artifactBackup, isDesiredArtifact } from "@aether/core/internal/workloads/artifact/restore";
+import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { registry } from "@aether/core/internal/registry";
 import { changedFiles } from "@aether/store/internal/backup/changed-files";
 import { textOf } from "@aether/store/internal/backup/reading";

@@ -1,11 +1,11 @@
 /** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
-import { heldMs } from "@aether/core/internal/artifact/decide";
-import { shortDigest } from "@aether/core/internal/artifact/names";
-import { artifacts, usersOf } from "@aether/core/internal/artifact/state";
-import { RecordArtifactCopies } from "@aether/core/internal/backup-job/commands";
-import { whyCharsMax } from "@aether/core/internal/backup-job/events";
-import { backups, backupsOf } from "@aether/core/internal/backup-job/state";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { heldMs } from "@aether/core/internal/workloads/artifact/decide";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { artifacts, usersOf } from "@aether/core/internal/workloads/artifact/state";
+import { RecordArtifactCopies } from "@aether/core/internal/cluster/backup-job/commands";
+import { whyCharsMax } from "@aether/core/internal/cluster/backup-job/events";
+import { backups, backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { Repository } from "@aether/store/internal/git/repository";

@@ -1,6 +1,6 @@
 /** Artifacts at the backups' remote: plain files in a folder, chunks under refs at a git server. */
 import { fileURLToPath } from "node:url";
-import { hexOf } from "@aether/core/internal/artifact/names";
+import { hexOf } from "@aether/core/internal/workloads/artifact/names";
 import { pushChunks, readChunks } from "@aether/store/internal/git/chunks";
 import type { Remote } from "@aether/store/internal/git/remote";
 import { openLocal } from "@aether/store/internal/git/remote-local";

@@ -1,16 +1,16 @@
 /** The member's side of an upload. */
-import { TagArtifact } from "@aether/core/internal/artifact/commands";
-import { tagRefusal } from "@aether/core/internal/artifact/decide";
-import { ArtifactTagged } from "@aether/core/internal/artifact/events";
-import { noArtifact } from "@aether/core/internal/artifact/find";
-import type { Copy, Upload, UploadRequest } from "@aether/core/internal/artifact/routes";
-import { artifacts } from "@aether/core/internal/artifact/state";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { TagArtifact } from "@aether/core/internal/workloads/artifact/commands";
+import { tagRefusal } from "@aether/core/internal/workloads/artifact/decide";
+import { ArtifactTagged } from "@aether/core/internal/workloads/artifact/events";
+import { noArtifact } from "@aether/core/internal/workloads/artifact/find";
+import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
+import { artifacts } from "@aether/core/internal/workloads/artifact/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { qualified, tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { World } from "@aether/core/internal/kernel/world";
-import { holderOfNumber } from "@aether/core/internal/node/state";
+import { holderOfNumber } from "@aether/core/internal/cluster/member/state";
 import type { EventStore } from "@aether/store/internal/types";
 import { DigestMismatch, NoRoom } from "../agent/artifact-folder.ts";
 import { readPoint, submitCommand } from "../gateway/operations.ts";

@@ -1,5 +1,5 @@
 /** Gathers workloads into one question to the nodes, and makes the deciding command of their answers. */
-import { DecideAuctions, type Lot, type Selection } from "@aether/core/internal/auction/commands";
+import { DecideAuctions, type Lot, type Selection } from "@aether/core/internal/workloads/auction/commands";
 import {
   bidTopic,
   bidVersion,
@@ -7,15 +7,15 @@ import {
   type Announcement,
   type BidRequest,
   type BidRules,
-} from "@aether/core/internal/bid/protocol";
+} from "@aether/core/internal/workloads/bid/protocol";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { rulesOf } from "@aether/core/internal/pool/state";
-import type { Workload } from "@aether/core/internal/scheduler/instances";
-import { reservationOf } from "@aether/core/internal/scheduler/ledger";
-import type { Vacancy } from "@aether/core/internal/scheduler/vacancy";
-import { needsIn } from "@aether/core/internal/secret/needs";
-import type { Constraints } from "@aether/core/internal/workload-spec/spec";
+import { rulesOf } from "@aether/core/internal/workloads/pool/state";
+import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
+import { reservationOf } from "@aether/core/internal/workloads/scheduler/ledger";
+import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
+import { needsIn } from "@aether/core/internal/workloads/secret/needs";
+import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 import type { Question, Reply } from "../sessions/questions.ts";
 import type { Candidates } from "./candidates.ts";
 

@@ -1,7 +1,7 @@
 /** Who may copy what, of a workload that does not run. */
-import { locateAtRest } from "@aether/core/internal/access/at-rest";
-import { VolumeBound } from "@aether/core/internal/volume/events";
-import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { locateAtRest } from "@aether/core/internal/workloads/exec/at-rest";
+import { VolumeBound } from "@aether/core/internal/storage/volume/events";
+import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { beforeAll, expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 

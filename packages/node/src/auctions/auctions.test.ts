@@ -1,10 +1,10 @@
-import { bidOrder } from "@aether/core/internal/auction/rank";
-import { defaultPool } from "@aether/core/internal/pool/state";
+import { bidOrder } from "@aether/core/internal/workloads/auction/rank";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { registry } from "@aether/core/internal/registry";
-import { batchBytesMax } from "@aether/core/internal/scheduler/batch";
+import { batchBytesMax } from "@aether/core/internal/workloads/scheduler/batch";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { describe, expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";

@@ -1,14 +1,14 @@
 /** The leader's copy of the nodes that may be asked, and the fair selection among them. */
-import { staleRouterTo } from "@aether/core/internal/agent/horizon";
-import { agents } from "@aether/core/internal/agent/state";
-import type { Selection } from "@aether/core/internal/auction/commands";
-import { Tallies } from "@aether/core/internal/auction/reasons";
-import { fences, isProven } from "@aether/core/internal/fence/state";
+import { staleRouterTo } from "@aether/core/internal/cluster/agent/horizon";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { Selection } from "@aether/core/internal/workloads/auction/commands";
+import { Tallies } from "@aether/core/internal/workloads/auction/reasons";
+import { fences, isProven } from "@aether/core/internal/fencing/fence/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements } from "@aether/core/internal/placement/state";
-import { rulesOf } from "@aether/core/internal/pool/state";
-import { candidateOf, ineligibility, type Candidate } from "@aether/core/internal/scheduler/eligibility";
-import type { Constraints } from "@aether/core/internal/workload-spec/spec";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { rulesOf } from "@aether/core/internal/workloads/pool/state";
+import { candidateOf, ineligibility, type Candidate } from "@aether/core/internal/workloads/scheduler/eligibility";
+import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 
 const turnsMax = 10_000;
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { planFleet } from "@aether/core/internal/fleet-file/plan";
-import { fleetIn } from "@aether/core/internal/fleet-file/testing/files";
+import { planFleet } from "@aether/core/internal/metal/fleet-file/plan";
+import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
 import { Market } from "./testing/market.ts";
 
 it("work leaves the nodes of a class that runs no workloads, and a plan says so first", async () => {

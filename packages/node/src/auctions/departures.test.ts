@@ -1,9 +1,9 @@
 /** What the removal of a node must not do to volumes and singletons. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { workloadBackup } from "@aether/core/internal/workload/restore";
-import { workloads } from "@aether/core/internal/workload/state";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { workloadBackup } from "@aether/core/internal/workloads/workload/restore";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 

@@ -1,6 +1,6 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/events";
-import { placements } from "@aether/core/internal/placement/state";
-import { placementView } from "@aether/core/internal/placement/view";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { beforeEach, expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 

@@ -1,13 +1,13 @@
-import { AgentHandedOver } from "@aether/core/internal/agent/events";
-import { agents } from "@aether/core/internal/agent/state";
-import { GenerationBegun, GenerationSettled } from "@aether/core/internal/generation/events";
-import { placements } from "@aether/core/internal/placement/state";
-import { placementView } from "@aether/core/internal/placement/view";
+import { AgentHandedOver } from "@aether/core/internal/cluster/agent/events";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { clusterId } from "@aether/core/internal/testing/rules-bench";
-import { volumes } from "@aether/core/internal/volume/state";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { workloadBackup } from "@aether/core/internal/workload/restore";
-import { workloads, type WorkloadRow } from "@aether/core/internal/workload/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { workloadBackup } from "@aether/core/internal/workloads/workload/restore";
+import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
 import { beforeEach, describe, expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 

@@ -1,5 +1,5 @@
 /** Situations in which the scheduler could stall, or never come to rest. */
-import { defaultPool } from "@aether/core/internal/pool/state";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { describe, expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";
 

@@ -1,8 +1,8 @@
 /** The workloads that wait for an auction, and when each is next. Times are those of the leader's monotonic clock. */
-import { windowMs } from "@aether/core/internal/bid/protocol";
-import { retryMs } from "@aether/core/internal/scheduler/show";
-import type { Workload } from "@aether/core/internal/scheduler/instances";
-import type { Vacancy } from "@aether/core/internal/scheduler/vacancy";
+import { windowMs } from "@aether/core/internal/workloads/bid/protocol";
+import { retryMs } from "@aether/core/internal/workloads/scheduler/show";
+import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
+import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
 
 export interface Entry {
   readonly workload: Workload;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { noReservation, type Announcement } from "@aether/core/internal/bid/protocol";
-import { answerOf } from "@aether/core/internal/bid/score";
-import { restMs } from "@aether/core/internal/rebalance/shortlist";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
+import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import { restMs } from "@aether/core/internal/workloads/rebalance/shortlist";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Question } from "../sessions/questions.ts";
 import { planRebalance, type RebalanceOptions } from "./rebalance.ts";
 import { Market, memory } from "./testing/market.ts";

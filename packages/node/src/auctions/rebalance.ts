@@ -1,13 +1,13 @@
 /** Asks the nodes twice for a plan: for their offers, to find the fullest, and then about the needs of the instances there. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { staleRouterTo } from "@aether/core/internal/agent/horizon";
-import { agents } from "@aether/core/internal/agent/state";
-import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/bid/protocol";
+import { staleRouterTo } from "@aether/core/internal/cluster/agent/horizon";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import type { World } from "@aether/core/internal/kernel/world";
-import { proposeMoves } from "@aether/core/internal/rebalance/plan";
-import type { Move, RebalancePlan } from "@aether/core/internal/rebalance/routes";
-import { shortlist, type Answers } from "@aether/core/internal/rebalance/shortlist";
-import { candidateOf } from "@aether/core/internal/scheduler/eligibility";
+import { proposeMoves } from "@aether/core/internal/workloads/rebalance/plan";
+import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
+import { shortlist, type Answers } from "@aether/core/internal/workloads/rebalance/shortlist";
+import { candidateOf } from "@aether/core/internal/workloads/scheduler/eligibility";
 import type { Question, Reply } from "../sessions/questions.ts";
 
 export interface RebalanceOptions {

@@ -1,7 +1,7 @@
 /** What does not move an instance that stays, and what does. */
-import { FenceLevelStarted, FenceProven } from "@aether/core/internal/fence/events";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { FenceLevelStarted, FenceProven } from "@aether/core/internal/fencing/fence/events";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";
 

@@ -1,7 +1,7 @@
 /** After an outage nodes return one by one. The first would win the work that still runs on the others, so its auctions wait a little. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { Vacancy } from "@aether/core/internal/scheduler/vacancy";
+import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
 
 /** An agent dials at least every 8 s, and members greet about 200 a second. */
 const [waitMs, waitMsPerNode] = [15_000, 5];

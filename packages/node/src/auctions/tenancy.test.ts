@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { findArtifacts } from "@aether/core/internal/artifact/find";
-import { artifacts } from "@aether/core/internal/artifact/state";
+import { findArtifacts } from "@aether/core/internal/workloads/artifact/find";
+import { artifacts } from "@aether/core/internal/workloads/artifact/state";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { PlacementStopOrdered } from "@aether/core/internal/placement/events";
-import { placements } from "@aether/core/internal/placement/state";
+import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { registry } from "@aether/core/internal/registry";
-import { releaseOf, rolloutOf } from "@aether/core/internal/release/testing/releases";
-import { ownEvents } from "@aether/core/internal/scheduler/visibility";
-import { defaultPolicy, execRefusal } from "@aether/core/internal/tenant/policy";
+import { releaseOf, rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
+import { ownEvents } from "@aether/core/internal/workloads/scheduler/visibility";
+import { defaultPolicy, execRefusal } from "@aether/core/internal/workloads/tenant/policy";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
-import { inTenant } from "@aether/core/internal/workload-spec/secrets";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { isNameOf, isPrincipalName } from "../identity/certificate-identity.ts";
 import { Market, memory } from "./testing/market.ts";
 

@@ -1,5 +1,5 @@
-import type { Manifest } from "@aether/core/internal/backup/manifest";
-import { decideRecover } from "@aether/core/internal/cluster-rules/recover";
+import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { decideRecover } from "@aether/core/internal/cluster/cluster/recover";
 import { clusterId, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import type { EventStore } from "@aether/store/internal/types";
 import { describe, expect, it } from "vitest";

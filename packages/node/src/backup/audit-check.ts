@@ -1,6 +1,6 @@
 /** Whether a backup's manifest is of this cluster's history: its digest of the audit chain against the one that this member computed. */
-import type { Manifest } from "@aether/core/internal/backup/manifest";
-import { keptEntryOf, theCluster } from "@aether/core/internal/cluster/state";
+import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { keptEntryOf, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { EventStore } from "@aether/store/internal/types";
 
 export interface AuditCheck {

@@ -2,7 +2,7 @@
  * Brings a member's repository up to what the rows say was recorded, when somebody asks for it now: the controller's mirror comes to it a
  * moment later, and a quorum may hold a commit that this member has not fetched yet.
  */
-import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
 import { holds, lookAt, type PeerCopy } from "./copies.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { memberOf, operator, readyCluster, type RulesBench } from "@aether/core/internal/testing/rules-bench";

@@ -3,12 +3,12 @@
  * holds it and records the receipt. Otherwise it mirrors the leader's. What a deposed leader had begun, the next one finds asked for in
  * the rows and does; what it had written already is found by the repository's head.
  */
-import { FailBackup, RecordBackup, RequestBackup } from "@aether/core/internal/backup-job/commands";
-import { backupsOf, type BackupReceipt, type BackupRequest } from "@aether/core/internal/backup-job/state";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { FailBackup, RecordBackup, RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
+import { backupsOf, type BackupReceipt, type BackupRequest } from "@aether/core/internal/cluster/backup-job/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { members } from "@aether/core/internal/node/state";
+import { members } from "@aether/core/internal/cluster/member/state";
 import type { BackupMade } from "@aether/store/internal/backup/types";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { Answer, EventStore } from "@aether/store/internal/types";

@@ -1,5 +1,5 @@
 /** The copies of the repository among the members: who holds a commit, and how a new leader comes by what was recorded last. */
-import { memberByNumber } from "@aether/core/internal/node/state";
+import { memberByNumber } from "@aether/core/internal/cluster/member/state";
 import type { NodeId } from "@aether/raft/internal/types";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";

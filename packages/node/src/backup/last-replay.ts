@@ -2,8 +2,8 @@
  * The desired state that was last replayed from the log, kept for a minute: a restore comes after its plan, and what was wanted at an index
  * never changes. Given out once, so that its memory goes with the restore.
  */
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
-import type { RestoreSource } from "@aether/core/internal/restoration/state";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
 
 export interface Found {
   readonly source: RestoreSource;

@@ -1,5 +1,5 @@
 import { registry } from "@aether/core/internal/registry";
-import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { NoSuchCommit } from "@aether/store/internal/git/repository";
 import { describe, expect, it } from "vitest";

@@ -1,9 +1,9 @@
 /** What the API's routes about backups do: what there is, what a commit holds and changed, whether it is sound, and what is asked for. */
-import { RequestBackup } from "@aether/core/internal/backup-job/commands";
-import type * as shapes from "@aether/core/internal/backup-job/shapes";
-import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/internal/backup-job/shapes";
-import { backupsOf } from "@aether/core/internal/backup-job/state";
-import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import { RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
+import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
+import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/internal/cluster/backup-job/shapes";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/internal/git/object";

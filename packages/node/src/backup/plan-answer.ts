@@ -1,8 +1,8 @@
 /** Differences and plans as the API shows them: counted, the first ones field by field, and a digest over all of it. */
 import { createHash } from "node:crypto";
-import type * as shapes from "@aether/core/internal/backup-job/shapes";
-import { changesOf, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/internal/backup/plan";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
+import { changesOf, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/internal/cluster/backup-format/plan";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { jsonEqual } from "@aether/core/internal/kernel/json";
 import type { Registry } from "@aether/core/internal/kernel/registry";

@@ -1,4 +1,4 @@
-import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import type { Pushed } from "@aether/store/internal/git/remote";
 import type { EventStore } from "@aether/store/internal/types";

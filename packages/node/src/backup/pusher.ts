@@ -1,8 +1,8 @@
 /** Pushes what was recorded to the remote: again and again until it is taken, and never over what somebody else has put there. */
-import { FailPush, RecordPush } from "@aether/core/internal/backup-job/commands";
-import { backupsOf } from "@aether/core/internal/backup-job/state";
-import { BackupPushedAs } from "@aether/core/internal/backup-job/events";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { FailPush, RecordPush } from "@aether/core/internal/cluster/backup-job/commands";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { BackupPushedAs } from "@aether/core/internal/cluster/backup-job/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Pushed, PushOptions } from "@aether/store/internal/git/remote";
 import { Untrusted } from "@aether/store/internal/git/remote-faults";

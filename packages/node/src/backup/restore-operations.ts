@@ -1,15 +1,15 @@
 /** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
-import { restoreDeployments } from "@aether/core/internal/application/restore";
-import type * as shapes from "@aether/core/internal/backup-job/shapes";
-import { thingsLimitDefault } from "@aether/core/internal/backup-job/shapes";
-import { chosenBy } from "@aether/core/internal/backup/plan";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { restoreDeployments } from "@aether/core/internal/delivery/application/restore";
+import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
+import { thingsLimitDefault } from "@aether/core/internal/cluster/backup-job/shapes";
+import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { workThatGoesOn } from "@aether/core/internal/restore-report/goes-on";
-import type { RestoreSource } from "@aether/core/internal/restoration/state";
-import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/internal/workload/restore-impact";
+import { workThatGoesOn } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
+import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/internal/workloads/workload/restore-impact";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { indexAt, worldAt } from "@aether/store/internal/backup/world-at";
 import { stretchAt, type Stretch } from "@aether/store/internal/backup/times-ahead";

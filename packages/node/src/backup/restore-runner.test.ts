@@ -1,9 +1,9 @@
-import { chosenBy } from "@aether/core/internal/backup/plan";
-import { filesOf, observedFolder, parseThing, type WantedThing } from "@aether/core/internal/backup/thing-files";
+import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { filesOf, observedFolder, parseThing, type WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject, type Command, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
-import type { RestorationRow } from "@aether/core/internal/restoration/state";
+import type { RestorationRow } from "@aether/core/internal/cluster/restoration/state";
 import { readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -2,19 +2,19 @@
  * Brings a backup's state back: plans against a world, stages the plan in the log part by part, and applies it with one entry. It knows
  * of no server: whoever runs it says how commands are submitted.
  */
-import { ApplyRestore, BeginRestore, DropRestore, StageRestorePart } from "@aether/core/internal/restoration/commands";
+import { ApplyRestore, BeginRestore, DropRestore, StageRestorePart } from "@aether/core/internal/cluster/restoration/commands";
 import { createHash, randomBytes } from "node:crypto";
-import { planSteps, type Chosen, type Plan, type PlannedThing } from "@aether/core/internal/backup/plan";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { planSteps, type Chosen, type Plan, type PlannedThing } from "@aether/core/internal/cluster/backup-format/plan";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { reject, type Command, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
-import { checkAll } from "@aether/core/internal/restoration/decide";
-import { partThingsMax, restorePartsMax, restoreThingsMax } from "@aether/core/internal/restoration/events";
-import { PlannedWorld } from "@aether/core/internal/restoration/planned-world";
-import { partId, restorations, type RestoreSource } from "@aether/core/internal/restoration/state";
-import type { DesiredThing } from "@aether/core/internal/restoration/desired-thing";
+import { checkAll } from "@aether/core/internal/cluster/restoration/decide";
+import { partThingsMax, restorePartsMax, restoreThingsMax } from "@aether/core/internal/cluster/restoration/events";
+import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";
+import { partId, restorations, type RestoreSource } from "@aether/core/internal/cluster/restoration/state";
+import type { DesiredThing } from "@aether/core/internal/cluster/restoration/desired-thing";
 
 export interface RestorePlan extends Plan {
   /** SHA-256, hex, over what it would do and what it leaves alone: two plans that show the same have the same. */

@@ -1,4 +1,4 @@
-import { RequestBackup } from "@aether/core/internal/backup-job/commands";
+import { RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
 import { readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
 import { makeLog } from "../process/log.ts";

@@ -5,11 +5,11 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
-import { joinedMembers } from "@aether/core/internal/node/state";
+import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { BackupWriter } from "@aether/store/internal/backup/backup-writer";

@@ -1,6 +1,6 @@
 /** Whether a restore is being staged: a backup waits until it has been applied or given up. */
 import type { World } from "@aether/core/internal/kernel/world";
-import { restorations } from "@aether/core/internal/restoration/state";
+import { restorations } from "@aether/core/internal/cluster/restoration/state";
 
 /** Parts that stay away this long, by the leader's clock, are those of a restore that nobody goes on with. */
 const abandonedMs = 120_000;

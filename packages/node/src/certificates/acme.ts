@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { calculateJwkThumbprint, FlattenedSign } from "jose";
 import { exchange } from "@aether/cloud/internal/http/outbound";
-import { retryAfterMsMax, type AcmeServer } from "@aether/core/internal/certificate/events";
+import { retryAfterMsMax, type AcmeServer } from "@aether/core/internal/delivery/certificate/events";
 
 export interface AcmeOrder {
   readonly server: AcmeServer;

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import { afterEach, expect, it, vi } from "vitest";
-import { SyncCertificate } from "@aether/core/internal/certificate/commands";
-import { certificates, renewalAt } from "@aether/core/internal/certificate/state";
-import { SetRouting } from "@aether/core/internal/routing/commands";
-import { sealedAt } from "@aether/core/internal/secret/state";
+import { SyncCertificate } from "@aether/core/internal/delivery/certificate/commands";
+import { certificates, renewalAt } from "@aether/core/internal/delivery/certificate/state";
+import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { routingOf } from "../agent/entrance/testing/instance.ts";
 import { deriveCa, deriveCaKey } from "../identity/cluster-ca.ts";

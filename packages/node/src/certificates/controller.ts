@@ -7,19 +7,19 @@ import {
   PublishChallenge,
   RecordAcmeAccount,
   RecordCertificate,
-} from "@aether/core/internal/certificate/commands";
-import { hostCharsMax } from "@aether/core/internal/certificate/decide";
+} from "@aether/core/internal/delivery/certificate/commands";
+import { hostCharsMax } from "@aether/core/internal/delivery/certificate/decide";
 import {
   acmeAccountPath,
   acmeServers,
   certificates,
   renewalAt,
   type CertificateRow,
-} from "@aether/core/internal/certificate/state";
-import { challengeTopic } from "@aether/core/internal/certificate/view";
-import { shownEntrances } from "@aether/core/internal/entrance/routes";
+} from "@aether/core/internal/delivery/certificate/state";
+import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
+import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { sealedAt, secrets } from "@aether/core/internal/secret/state";
+import { sealedAt, secrets } from "@aether/core/internal/workloads/secret/state";
 import { normalPem } from "../agent/entrance/pem.ts";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";

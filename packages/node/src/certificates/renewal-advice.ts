@@ -1,7 +1,7 @@
 /** When an ACME server wants a certificate renewed (RFC 9773, ARI). It advises a time in the past for one that it is about to revoke. */
 import { hash, X509Certificate } from "node:crypto";
 import { exchange } from "@aether/cloud/internal/http/outbound";
-import type { AcmeServer } from "@aether/core/internal/certificate/events";
+import type { AcmeServer } from "@aether/core/internal/delivery/certificate/events";
 
 const limits = { withinMs: 20_000, bytesMax: 256 * 1024 };
 

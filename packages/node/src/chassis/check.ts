@@ -1,7 +1,7 @@
 /** One check of a chassis: reads every slot, brings its VLANs to what is wanted, and records what it saw afterwards. */
-import { OrderChassisChange, RecordChassis, ReleaseChassisVlans } from "@aether/core/internal/chassis/commands";
-import { slotsMax, wordsMax, type SlotSeen } from "@aether/core/internal/chassis/events";
-import { range, rangesText } from "@aether/core/internal/chassis/ranges";
+import { OrderChassisChange, RecordChassis, ReleaseChassisVlans } from "@aether/core/internal/fencing/chassis/commands";
+import { slotsMax, wordsMax, type SlotSeen } from "@aether/core/internal/fencing/chassis/events";
+import { range, rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import {
   chassisTable,
   claimedOn,
@@ -10,7 +10,7 @@ import {
   wantedIn,
   without,
   type ChassisRow,
-} from "@aether/core/internal/chassis/state";
+} from "@aether/core/internal/fencing/chassis/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ControllerContext } from "../runner/controller.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { ChangeChassisVlans, SetChassis } from "@aether/core/internal/chassis/commands";
-import type { Manager } from "@aether/core/internal/chassis/events";
-import { chassisTable, type ChassisRow } from "@aether/core/internal/chassis/state";
+import { ChangeChassisVlans, SetChassis } from "@aether/core/internal/fencing/chassis/commands";
+import type { Manager } from "@aether/core/internal/fencing/chassis/events";
+import { chassisTable, type ChassisRow } from "@aether/core/internal/fencing/chassis/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";

@@ -1,5 +1,5 @@
 /** The leader's controller of chassis: checks each one after an order, after a failure, and every 10 minutes. */
-import { chassisTable } from "@aether/core/internal/chassis/state";
+import { chassisTable } from "@aether/core/internal/fencing/chassis/state";
 import type { Clock } from "@aether/raft/internal/types";
 import type { NodeController } from "../runner/controller.ts";
 import { ChassisCheck, type CheckPorts } from "./check.ts";

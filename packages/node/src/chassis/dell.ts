@@ -1,6 +1,6 @@
 /** Dell OpenManage Enterprise Modular with SmartFabric. A trunk is the interface profile of a NIC's port. Sources: fixtures/chassis. */
-import type { SlotSeen } from "@aether/core/internal/chassis/events";
-import { range } from "@aether/core/internal/chassis/ranges";
+import type { SlotSeen } from "@aether/core/internal/fencing/chassis/events";
+import { range } from "@aether/core/internal/fencing/chassis/ranges";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { at, listAt, objectAt, textAt } from "../management/json.ts";
 import type { Session } from "../management/session.ts";

@@ -1,5 +1,5 @@
 /** One interface for the vendors' chassis managers: power and VLANs by slot. Calls come one at a time. */
-import type { Manager, SlotSeen } from "@aether/core/internal/chassis/events";
+import type { Manager, SlotSeen } from "@aether/core/internal/fencing/chassis/events";
 import type { Dialect, Session } from "../management/session.ts";
 
 /** The list of tagged VLANs that one or more ports of a server carry, as it was read. */

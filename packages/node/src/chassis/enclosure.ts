@@ -1,4 +1,4 @@
-import type { Manager } from "@aether/core/internal/chassis/events";
+import type { Manager } from "@aether/core/internal/fencing/chassis/events";
 import { realPace, Session } from "../management/session.ts";
 import { dell } from "./dell.ts";
 import type { Enclosure } from "./driver.ts";

@@ -1,5 +1,5 @@
 /** HPE OneView. A port is a connection of the server's profile, and its trunk is the connection's network set. Sources: fixtures/chassis. */
-import type { SlotSeen } from "@aether/core/internal/chassis/events";
+import type { SlotSeen } from "@aether/core/internal/fencing/chassis/events";
 import type { Reply } from "../management/connection.ts";
 import { at, listAt, objectAt, textAt } from "../management/json.ts";
 import { isRefused, type Session } from "../management/session.ts";

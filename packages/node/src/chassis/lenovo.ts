@@ -1,5 +1,5 @@
 /** Lenovo XClarity Administrator, for the power of Flex System nodes. Basic authentication needs no session. Sources: fixtures/chassis. */
-import type { SlotSeen } from "@aether/core/internal/chassis/events";
+import type { SlotSeen } from "@aether/core/internal/fencing/chassis/events";
 import { at, listAt, textAt } from "../management/json.ts";
 import { basicLogin, type Session } from "../management/session.ts";
 import type { Blade, Vendor } from "./driver.ts";

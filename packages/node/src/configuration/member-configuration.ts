@@ -9,7 +9,7 @@ import { memberSettingsOf, type MemberSettings } from "@aether/core/internal/con
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Log } from "../process/log.ts";
 import { writeDurably } from "../member/durable-file.ts";

@@ -1,7 +1,7 @@
 /** A member's `node.json` with other settings. What it says of identity, addresses and keys stays to the letter. */
 import { readFile } from "node:fs/promises";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { writeDurably } from "../member/durable-file.ts";
 
 /** A file that a person may have written, in whatever encoding it was saved. Rejects with the system's error, or the name of the encoding. */

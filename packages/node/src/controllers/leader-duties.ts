@@ -1,12 +1,12 @@
 /** The leader's controllers for the Raft group itself: membership, feature level, checkpoints and clocks. */
-import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/commands";
-import { LogTimeAhead } from "@aether/core/internal/cluster/events";
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
-import { aheadLeastMs } from "@aether/core/internal/cluster/times-ahead";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { membersOnDuty } from "@aether/core/internal/node/state";
-import { upgradeOf } from "@aether/core/internal/upgrade/state";
-import { settledDayMs } from "@aether/core/internal/upgrade/versions";
+import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/cluster/commands";
+import { LogTimeAhead } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
+import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
+import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
+import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
 import type { NodeId } from "@aether/raft/internal/types";
 import type { Log } from "../process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";

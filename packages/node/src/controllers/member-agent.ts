@@ -4,21 +4,21 @@
  */
 import { randomUUID } from "node:crypto";
 import { isIPv6 } from "node:net";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
-import { tokens } from "@aether/core/internal/agent-token/state";
-import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/agent/commands";
-import { agents, standingOf } from "@aether/core/internal/agent/state";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { tokens } from "@aether/core/internal/cluster/agent-token/state";
+import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
-import { CloseEntrance, OpenEntrance } from "@aether/core/internal/entrance/commands";
-import { entrances } from "@aether/core/internal/entrance/state";
+import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { joinedMembers, members } from "@aether/core/internal/node/state";
+import { joinedMembers, members } from "@aether/core/internal/cluster/member/state";
 import { makeToken } from "../agent/keys.ts";
 import { addressTowards } from "../agent/resources/addresses.ts";
 import {

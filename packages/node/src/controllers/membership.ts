@@ -9,7 +9,7 @@ import {
   type Action,
   type Memory,
   type MembershipFacts,
-} from "@aether/core/internal/node/controller";
+} from "@aether/core/internal/cluster/member/controller";
 import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/internal/types";
 import type { Answer } from "@aether/store/internal/types";
 import type { Log } from "../process/log.ts";

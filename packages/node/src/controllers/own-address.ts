@@ -3,7 +3,7 @@
  * members that come later find it by its row.
  */
 import { randomUUID } from "node:crypto";
-import { MoveNode } from "@aether/core/internal/node/commands";
+import { MoveNode } from "@aether/core/internal/cluster/member/commands";
 import type { Log } from "../process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import type { Gateway } from "../gateway/gateway.ts";

@@ -2,8 +2,8 @@
  * Makes refusals visible in the log without letting whoever is refused write it: at most one entry per node in
  * {@link recordMs}, with counts. What cannot be recorded now is counted on.
  */
-import { RecordRefusals } from "@aether/core/internal/cluster/commands";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { RecordRefusals } from "@aether/core/internal/cluster/cluster/commands";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { RefusalLedger } from "../gateway/refusals.ts";
 import type { Log } from "../process/log.ts";

@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/internal/local/member-watch";
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { relayFlag } from "../agent/addresses/table.ts";
 import { proxyFlag } from "../agent/entrance/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { BackupsAnswer } from "@aether/core/internal/backup-job/shapes";
+import type { BackupsAnswer } from "@aether/core/internal/cluster/backup-job/shapes";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { registry } from "@aether/core/internal/registry";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

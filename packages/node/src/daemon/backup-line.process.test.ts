@@ -1,7 +1,7 @@
 /** Many backups, and leaders that are killed in the middle of them: the line that was recorded goes on, and git finds nothing wrong with it. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import type { BackupsAnswer, BackupTaken } from "@aether/core/internal/backup-job/shapes";
+import type { BackupsAnswer, BackupTaken } from "@aether/core/internal/cluster/backup-job/shapes";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { leaderOf } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";

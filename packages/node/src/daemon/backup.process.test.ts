@@ -9,7 +9,7 @@ import type {
   RestoreAnswer,
   RestorePlan,
   VerifyAnswer,
-} from "@aether/core/internal/backup-job/shapes";
+} from "@aether/core/internal/cluster/backup-job/shapes";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { leaderOf } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";

@@ -2,7 +2,7 @@
  * POST /v1/bootstrap: makes this node's folder that of a first voter. It is the only way to a log whose first entry
  * names the voters, so it refuses wherever a cluster could already exist.
  */
-import type * as shapes from "@aether/core/internal/cluster-rules/routes";
+import type * as shapes from "@aether/core/internal/cluster/cluster/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { PeerStatus } from "../member/peer-status.ts";
 

@@ -1,6 +1,6 @@
 /** Starts the member of a usable data folder, once the rejoin check allows it. */
 import { join } from "node:path";
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { registry } from "@aether/core/internal/registry";
 import { openSnapshots } from "@aether/store/internal/snapshots";
 import type { EventStore } from "@aether/store/internal/types";

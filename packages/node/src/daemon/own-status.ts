@@ -1,7 +1,7 @@
 /** What this node says of itself: to its peers in their rounds, and to anyone who asks for /v1/member. */
-import { faultsOfMember } from "@aether/core/internal/alert-rule/member-faults";
-import { aheadLeastMs } from "@aether/core/internal/cluster/times-ahead";
-import { summariseAgents } from "@aether/core/internal/roster/summary";
+import { faultsOfMember } from "@aether/core/internal/monitoring/alert-rule/member-faults";
+import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
+import { summariseAgents } from "@aether/core/internal/maintenance/nodes/summary";
 import type { EventStore } from "@aether/store/internal/types";
 import { composeStatus, levelOf, watermarksNow } from "../member/compose-status.ts";
 import type { PeerStatus } from "../member/peer-status.ts";

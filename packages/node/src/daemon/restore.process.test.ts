@@ -1,6 +1,6 @@
 /** Restores of several parts, asked for over HTTP as the CLI does, while daemons are killed. */
-import { chosenBy } from "@aether/core/internal/backup/plan";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Stored, World } from "@aether/core/internal/kernel/world";

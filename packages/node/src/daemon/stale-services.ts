@@ -2,10 +2,10 @@
  * What a member serves while too few others answer its rejoin check: stale reads, streams and secrets, as one that lost its quorum while it
  * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/members.md).
  */
-import { accessRoutes } from "@aether/core/internal/access/routes";
-import { agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
-import { currentGeneration } from "@aether/core/internal/generation/state";
-import { verdictRoutes } from "@aether/core/internal/health/routes";
+import { accessRoutes } from "@aether/core/internal/workloads/exec/routes";
+import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import { verdictRoutes } from "@aether/core/internal/monitoring/health/routes";
 import { reject } from "@aether/core/internal/kernel/command";
 import type { Route } from "@aether/core/internal/kernel/route";
 import { allRoutes } from "@aether/core/internal/api/routes";

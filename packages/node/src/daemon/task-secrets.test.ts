@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import type { FetchedSecret } from "@aether/core/internal/secret/names";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { rewriteFile } from "../agent/resources/rewrite-file.ts";
 import { fileWithSecrets, secretsIn, withSecrets } from "../agent/resources/secrets.ts";
 import { TaskSecrets } from "../agent/resources/task-secrets.ts";

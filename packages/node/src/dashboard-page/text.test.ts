@@ -1,8 +1,8 @@
 /** The parts of the page that need no browser. */
 import { eventCatalog } from "@aether/core/internal/catalog";
-import { allows, states, waitReasons } from "@aether/core/internal/deployment/transitions";
-import type { BriefEntry, NodeLine, Overview } from "@aether/core/internal/overview/shapes";
-import { nodeHealths } from "@aether/core/internal/overview/shapes";
+import { allows, states, waitReasons } from "@aether/core/internal/delivery/deployment/transitions";
+import type { BriefEntry, NodeLine, Overview } from "@aether/core/internal/monitoring/overview/shapes";
+import { nodeHealths } from "@aether/core/internal/monitoring/overview/shapes";
 import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 /** What keeps other pages away from the dashboard: the host and origin that a request must name, and the headers of every answer. */
 import type { IncomingHttpHeaders } from "node:http";
-import { socketProtocol } from "@aether/core/internal/dashboard/protocol";
+import { socketProtocol } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { isLoopback } from "@aether/core/internal/kernel/address";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 

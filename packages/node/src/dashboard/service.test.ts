@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { createServer } from "node:net";
-import { DashboardLinkCreated, DashboardSessionEnded } from "@aether/core/internal/dashboard/events";
+import { DashboardLinkCreated, DashboardSessionEnded } from "@aether/core/internal/identity/dashboard-login/events";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
 import { clusterId, readyCluster } from "@aether/core/internal/testing/rules-bench";

@@ -1,14 +1,18 @@
 /** Makes links, turns them into sessions, and tells whose token a request carries (docs/internals/dashboard.md). */
 import { hash, randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CreateDashboardLink, EndDashboardSession, OpenDashboardSession } from "@aether/core/internal/dashboard/commands";
-import { linkRefusal } from "@aether/core/internal/dashboard/decide";
-import { ttlMsDefault } from "@aether/core/internal/dashboard/protocol";
-import type { LinkAnswer, LinkRequest } from "@aether/core/internal/dashboard/routes";
-import { dashboards, isValid, type DashboardRow } from "@aether/core/internal/dashboard/state";
+import {
+  CreateDashboardLink,
+  EndDashboardSession,
+  OpenDashboardSession,
+} from "@aether/core/internal/identity/dashboard-login/commands";
+import { linkRefusal } from "@aether/core/internal/identity/dashboard-login/decide";
+import { ttlMsDefault } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
+import { dashboards, isValid, type DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
-import type { PersonRole } from "@aether/core/internal/operator/person";
+import type { PersonRole } from "@aether/core/internal/identity/operator/person";
 import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { StrangerLimits } from "../login/limits.ts";
 

@@ -1,8 +1,8 @@
 /** Answers browsers: the page's files, sign-in, and the API's routes under the route policy, as the session's person. */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/dashboard/protocol";
-import type { DashboardRow } from "@aether/core/internal/dashboard/state";
+import { sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { refuseUpgrade, sendProblem } from "../http/problem.ts";
 import { admitCaller, type Call, type HttpsServerOptions } from "../server/https-server.ts";

@@ -1,8 +1,8 @@
 /** What releases make of readiness, and which route their checks imitate. */
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { workloads } from "@aether/core/internal/workload/state";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const checked = (release: number): string =>

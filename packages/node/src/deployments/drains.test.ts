@@ -1,6 +1,6 @@
 /** The drain of a node that holds an application's database and some of its clients. */
 import { expect, it } from "vitest";
-import { placements } from "@aether/core/internal/placement/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceText, Site } from "./testing/site.ts";
 
 const database = `[[services]]\nname = "db"\ncommand = ["db"]\nports = [{}]\nvolumes = [{ name = "data", path = "data", size = "1GiB" }]\n`;

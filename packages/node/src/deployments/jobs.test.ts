@@ -1,12 +1,12 @@
 /** The jobs of a blueprint: before a release, and on a schedule. */
 import { describe, expect, it } from "vitest";
-import { services } from "@aether/core/internal/application/state";
-import { isInUse } from "@aether/core/internal/artifact/state";
-import { DeploymentRequested } from "@aether/core/internal/deployment/events";
-import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/internal/release/testing/releases";
-import { planRestore } from "@aether/core/internal/backup/plan";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { isInUse } from "@aether/core/internal/workloads/artifact/state";
+import { DeploymentRequested } from "@aether/core/internal/delivery/deployment/events";
+import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { registry } from "@aether/core/internal/registry";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { serviceText, Site } from "./testing/site.ts";
 
 const job = (name: string, release: number, more: string): string =>

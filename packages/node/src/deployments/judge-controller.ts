@@ -1,11 +1,11 @@
 /** The leader's controller that reads the proxies' counters for each deployment that has traffic. The rules judge them. */
-import { stageEnd } from "@aether/core/internal/application/verdict-rules";
-import { JudgeDeployment, NoteCounters } from "@aether/core/internal/deployment/commands";
-import { deployments, type Deployment } from "@aether/core/internal/deployment/state";
+import { stageEnd } from "@aether/core/internal/delivery/application/verdict-rules";
+import { JudgeDeployment, NoteCounters } from "@aether/core/internal/delivery/deployment/commands";
+import { deployments, type Deployment } from "@aether/core/internal/delivery/deployment/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { serviceOf } from "@aether/core/internal/release/release";
-import { sidesMax } from "@aether/core/internal/routing/spec";
-import type { TrafficReading } from "@aether/core/internal/routing/traffic";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { sidesMax } from "@aether/core/internal/delivery/routing/spec";
+import type { TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { NodeController } from "../runner/controller.ts";
 import type { Question, Reply } from "../sessions/questions.ts";
 import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";

@@ -1,6 +1,6 @@
 /** What a person is told when a blueprint or an order cannot have its effect. */
 import { expect, it } from "vitest";
-import { levelOfSpec } from "@aether/core/internal/workload-spec/level";
+import { levelOfSpec } from "@aether/core/internal/workloads/spec/level";
 import { serviceText, servingSite } from "./testing/site.ts";
 
 const routed = (keys: string): string => serviceText(1).replace('.com" }', `.com", ${keys} }`);

@@ -1,7 +1,7 @@
 /** A blueprint that changes the number of instances together with the release. */
 import { expect, it } from "vitest";
-import { serviceBackup } from "@aether/core/internal/application/restore";
-import { services } from "@aether/core/internal/application/state";
+import { serviceBackup } from "@aether/core/internal/delivery/application/restore";
+import { services } from "@aether/core/internal/delivery/application/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 

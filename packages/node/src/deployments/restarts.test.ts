@@ -1,7 +1,7 @@
 /** What takes an instance down outside of a shift of traffic. */
 import { describe, expect, it } from "vitest";
-import { placements } from "@aether/core/internal/placement/state";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
 const listed = (site: Site) => site.routing()?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];

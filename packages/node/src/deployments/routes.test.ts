@@ -1,11 +1,11 @@
 /** What a release makes of the keys that feature level 6 added to routes. */
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { routing } from "@aether/core/internal/routing/routing";
-import type { RoutingView } from "@aether/core/internal/routing/spec";
-import { noTraffic, type SideReading } from "@aether/core/internal/routing/traffic";
-import { deployments } from "@aether/core/internal/deployment/state";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { routing } from "@aether/core/internal/delivery/routing/routing";
+import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { StageMeter } from "./stage-meter.ts";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 

@@ -1,20 +1,20 @@
 /** The leader's controller of services: it finds those that a change concerns, and has their next step taken. */
-import { agents } from "@aether/core/internal/agent/state";
-import { ReconcileService } from "@aether/core/internal/application/commands";
-import { planService } from "@aether/core/internal/application/plan";
-import { services } from "@aether/core/internal/application/state";
-import { deployments } from "@aether/core/internal/deployment/state";
-import { entrances } from "@aether/core/internal/entrance/state";
-import { fences } from "@aether/core/internal/fence/state";
-import { generations } from "@aether/core/internal/generation/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { ReconcileService } from "@aether/core/internal/delivery/application/commands";
+import { planService } from "@aether/core/internal/delivery/application/plan";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { generations } from "@aether/core/internal/cluster/generation/state";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements, workloadOf } from "@aether/core/internal/placement/state";
-import { nodeClasses } from "@aether/core/internal/declared/state";
-import { pools } from "@aether/core/internal/pool/state";
-import { serviceOf } from "@aether/core/internal/release/release";
-import { routings } from "@aether/core/internal/routing/state";
-import { workloads } from "@aether/core/internal/workload/state";
+import { placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
+import { nodeClasses } from "@aether/core/internal/metal/objects/state";
+import { pools } from "@aether/core/internal/workloads/pool/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { NodeController } from "../runner/controller.ts";
 
 export const serviceController: NodeController = {

@@ -1,16 +1,16 @@
 /** What operators do to services between and during deployments. */
-import { workloads } from "@aether/core/internal/workload/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
-import { aliasOf } from "@aether/core/internal/application/alias";
-import { planService } from "@aether/core/internal/application/plan";
-import { restoreDeployments, serviceBackup } from "@aether/core/internal/application/restore";
-import { services } from "@aether/core/internal/application/state";
-import { planRestore } from "@aether/core/internal/backup/plan";
+import { aliasOf } from "@aether/core/internal/delivery/application/alias";
+import { planService } from "@aether/core/internal/delivery/application/plan";
+import { restoreDeployments, serviceBackup } from "@aether/core/internal/delivery/application/restore";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { registry } from "@aether/core/internal/registry";
-import { serviceHint } from "@aether/core/internal/scheduler/owned";
-import { instancesToMeasure } from "@aether/core/internal/scheduler/usage";
+import { serviceHint } from "@aether/core/internal/workloads/scheduler/owned";
+import { instancesToMeasure } from "@aether/core/internal/workloads/scheduler/usage";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const scale = (total: number, id = "web") => ({ type: "ScaleService", id, total, floor: total, cause: "a test" });

@@ -1,10 +1,16 @@
 /** Both sides' traffic since the start of a deployment's stage. */
-import { services } from "@aether/core/internal/application/state";
-import type { Deployment } from "@aether/core/internal/deployment/state";
-import { liveEntrances } from "@aether/core/internal/entrance/state";
+import { services } from "@aether/core/internal/delivery/application/state";
+import type { Deployment } from "@aether/core/internal/delivery/deployment/state";
+import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { serviceOf, workloadName } from "@aether/core/internal/release/release";
-import { addTraffic, noTraffic, TrafficMeter, type Traffic, type TrafficReading } from "@aether/core/internal/routing/traffic";
+import { serviceOf, workloadName } from "@aether/core/internal/delivery/release/release";
+import {
+  addTraffic,
+  noTraffic,
+  TrafficMeter,
+  type Traffic,
+  type TrafficReading,
+} from "@aether/core/internal/delivery/routing/traffic";
 import { readRelays } from "../routing/read-relays.ts";
 import { trafficReader } from "../routing/read-traffic.ts";
 import type { Question, Reply } from "../sessions/questions.ts";

@@ -1,14 +1,14 @@
 /** What a tenant's people may write into a file. The manual's table is the list. */
 import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, it } from "vitest";
-import { scalingKeys } from "@aether/core/internal/blueprint/scaling";
-import * as blueprint from "@aether/core/internal/blueprint/schema";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { scalingKeys } from "@aether/core/internal/delivery/blueprint/scaling";
+import * as blueprint from "@aether/core/internal/delivery/blueprint/schema";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { Policy } from "@aether/core/internal/tenant/events";
-import { grantsRefusal, routeGrantRefusal, ungrantedOf } from "@aether/core/internal/tenant/grants";
-import { sectionsByName, topKeys } from "@aether/core/internal/workload-file/schema";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import type { Policy } from "@aether/core/internal/workloads/tenant/events";
+import { grantsRefusal, routeGrantRefusal, ungrantedOf } from "@aether/core/internal/workloads/tenant/grants";
+import { sectionsByName, topKeys } from "@aether/core/internal/workloads/file/schema";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { Site } from "./testing/site.ts";
 
 const manual = readFileSync(new URL("../../../../docs/pools-and-tenants.md", import.meta.url), "utf8");

@@ -1,5 +1,5 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { agentServiceSettings } from "../process/agent-unit.ts";
 import { exitCodes, finalExitCodes } from "../process/exit-codes.ts";
 import { agentNodeOptions, daemonNodeOptions } from "../process/node-options.ts";

@@ -1,6 +1,6 @@
-import { ClusterRecovered } from "@aether/core/internal/cluster/events";
-import { showFence } from "@aether/core/internal/fence/show";
-import { fencing } from "@aether/core/internal/fencing/fencing";
+import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
+import { showFence } from "@aether/core/internal/fencing/fence/show";
+import { fencing } from "@aether/core/internal/fencing/levels/fencing";
 import { clusterId, memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { bmc, Rack } from "./testing/rack.ts";

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { BootOrder } from "@aether/core/internal/power/events";
-import { powers } from "@aether/core/internal/power/state";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
+import { powers } from "@aether/core/internal/fencing/power/state";
 import { noPauses } from "../management/testing/fake-device.ts";
 import { bootOnce } from "./boot-once.ts";
 import { openIpmi } from "./ipmi/ipmitool.ts";

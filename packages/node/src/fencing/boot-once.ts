@@ -1,5 +1,5 @@
 /** Boots a server once from another device: off, medium in, boot override, on. The order is that of Tinkerbell's and Ironic's. */
-import type { BootOrder } from "@aether/core/internal/power/events";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import type { BootControl, PowerReading, PowerSwitch } from "./power-switch.ts";
 
 /** Throws if the switch cannot do it, before anything is ordered. */

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { manager } from "@aether/core/internal/chassis/testing/samples";
+import { manager } from "@aether/core/internal/fencing/chassis/testing/samples";
 import { Market } from "../auctions/testing/market.ts";
 import { openEnclosure } from "../chassis/enclosure.ts";
 import { FakeOme } from "../chassis/testing/fake-ome.ts";

@@ -1,7 +1,7 @@
 /** The power of a blade, by the manager of its chassis. */
-import { agents } from "@aether/core/internal/agent/state";
-import type { Manager } from "@aether/core/internal/chassis/events";
-import { chassisTable, nodesIn } from "@aether/core/internal/chassis/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { Manager } from "@aether/core/internal/fencing/chassis/events";
+import { chassisTable, nodesIn } from "@aether/core/internal/fencing/chassis/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { bladeIn, type Blade, type Enclosure } from "../chassis/driver.ts";
 import { hardwareObeyMs, type PowerSwitch } from "./power-switch.ts";

@@ -1,14 +1,14 @@
 /** The switch against the vendors' fakes, alone and as the fence before healing. */
 import { describe, expect, it } from "vitest";
-import { agents } from "@aether/core/internal/agent/state";
-import { FenceProven, FenceRequested } from "@aether/core/internal/fence/events";
-import { fences } from "@aether/core/internal/fence/state";
-import type { Step } from "@aether/core/internal/fence/steps";
-import { isProvided } from "@aether/core/internal/fencing/state";
-import { windowMs } from "@aether/core/internal/fleet/plan";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { FenceProven, FenceRequested } from "@aether/core/internal/fencing/fence/events";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import type { Step } from "@aether/core/internal/fencing/fence/steps";
+import { isProvided } from "@aether/core/internal/fencing/levels/state";
+import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { VolumeBound, VolumeReleased } from "@aether/core/internal/volume/events";
+import { VolumeBound, VolumeReleased } from "@aether/core/internal/storage/volume/events";
 import { cluster, type FleetWorld } from "../fleet/testing/fleet-world.ts";
 import { aws, hetzner, nodesAt, settle, vendors, worldOf } from "../fleet/testing/vendors.ts";
 import { CloudSwitch } from "./cloud-switch.ts";

@@ -1,10 +1,10 @@
 /** The power of a node's machine in a cloud. */
 import type { CloudError, Compute, Instance, InstanceId, PowerAction } from "@aether/cloud/internal/contract/provider";
-import { fences } from "@aether/core/internal/fence/state";
-import { windowMs } from "@aether/core/internal/fleet/plan";
-import { instances, type InstanceRow } from "@aether/core/internal/instance/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
+import { instances, type InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { volumesOn } from "@aether/core/internal/node/holdings";
+import { volumesOn } from "@aether/core/internal/cluster/member/holdings";
 import type { Effect } from "effect/Effect";
 import { ask } from "../fleet/calls.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";

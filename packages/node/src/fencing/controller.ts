@@ -1,21 +1,21 @@
 /** The leader's controller of fences: reviews the nodes that a change concerns, and runs the levels that are due. */
-import { beatMs, suspectedMs } from "@aether/core/internal/agent-protocol/times";
-import { agents } from "@aether/core/internal/agent/state";
-import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fence/commands";
-import { Guards } from "@aether/core/internal/fence/guards";
-import { review, startOf } from "@aether/core/internal/fence/review";
-import { fences } from "@aether/core/internal/fence/state";
-import type { Step } from "@aether/core/internal/fence/steps";
-import { fenceStates } from "@aether/core/internal/fence/transitions";
-import { fencings, levelsOf } from "@aether/core/internal/fencing/state";
-import { instances } from "@aether/core/internal/instance/state";
+import { beatMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fencing/fence/commands";
+import { Guards } from "@aether/core/internal/fencing/fence/guards";
+import { review, startOf } from "@aether/core/internal/fencing/fence/review";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import type { Step } from "@aether/core/internal/fencing/fence/steps";
+import { fenceStates } from "@aether/core/internal/fencing/fence/transitions";
+import { fencings, levelsOf } from "@aether/core/internal/fencing/levels/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
-import { members } from "@aether/core/internal/node/state";
-import { placements } from "@aether/core/internal/placement/state";
-import { pools } from "@aether/core/internal/pool/state";
-import { powers } from "@aether/core/internal/power/state";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { pools } from "@aether/core/internal/workloads/pool/state";
+import { powers } from "@aether/core/internal/fencing/power/state";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
 import { LevelRun, type FencePorts } from "./level-run.ts";
 

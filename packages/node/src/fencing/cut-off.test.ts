@@ -1,12 +1,12 @@
 /** Whether a singleton stops when its node is cut off, and which proof then frees it. */
-import { samples as entranceSamples } from "@aether/core/internal/entrance/testing/samples";
-import { drillQuorum } from "@aether/core/internal/fence/drill";
-import { showFence } from "@aether/core/internal/fence/show";
-import { placements } from "@aether/core/internal/placement/state";
-import { placementView } from "@aether/core/internal/placement/view";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import { needsLease } from "@aether/core/internal/workload-spec/lease";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { samples as entranceSamples } from "@aether/core/internal/delivery/ingress/testing/samples";
+import { drillQuorum } from "@aether/core/internal/fencing/fence/drill";
+import { showFence } from "@aether/core/internal/fencing/fence/show";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { bmc, Rack } from "./testing/rack.ts";
 

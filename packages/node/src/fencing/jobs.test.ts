@@ -1,9 +1,9 @@
 /** A job that runs once for each due time, when its node is cut off or drained. */
-import { agentController } from "@aether/core/internal/agent/controller";
-import { agents } from "@aether/core/internal/agent/state";
-import { agentView } from "@aether/core/internal/agent/view";
-import { placements } from "@aether/core/internal/placement/state";
-import { placementView } from "@aether/core/internal/placement/view";
+import { agentController } from "@aether/core/internal/cluster/agent/controller";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { agentView } from "@aether/core/internal/cluster/agent/view";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { Rack } from "./testing/rack.ts";

@@ -1,7 +1,12 @@
 /** Carries out one level of a fence, and submits its evidence. */
-import { FailFenceLevel, OrderFencePowerOff, RecordFenceOff, RecordLeaseExpiry } from "@aether/core/internal/fence/commands";
-import type { Step } from "@aether/core/internal/fence/steps";
-import { readingsApartMs } from "@aether/core/internal/fence/times";
+import {
+  FailFenceLevel,
+  OrderFencePowerOff,
+  RecordFenceOff,
+  RecordLeaseExpiry,
+} from "@aether/core/internal/fencing/fence/commands";
+import type { Step } from "@aether/core/internal/fencing/fence/steps";
+import { readingsApartMs } from "@aether/core/internal/fencing/fence/times";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { Clock } from "@aether/raft/internal/types";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { powers } from "@aether/core/internal/power/state";
+import { powers } from "@aether/core/internal/fencing/power/state";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { Market } from "../auctions/testing/market.ts";
 import { makeLog } from "../process/log.ts";

@@ -1,10 +1,10 @@
 /** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
-import { agents } from "@aether/core/internal/agent/state";
-import type { PowerLevel } from "@aether/core/internal/fencing/levels";
-import { members } from "@aether/core/internal/node/state";
-import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/internal/power/commands";
-import { settlesAt } from "@aether/core/internal/power/settling";
-import { powers, switchesOf, type PowerRow } from "@aether/core/internal/power/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/internal/fencing/power/commands";
+import { settlesAt } from "@aether/core/internal/fencing/power/settling";
+import { powers, switchesOf, type PowerRow } from "@aether/core/internal/fencing/power/state";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import { awaitPower, pollMs, sleep } from "./await-power.ts";
 import { bootControlOf, bootOnce } from "./boot-once.ts";

@@ -1,6 +1,6 @@
 /** One interface for all that can cut a node's power. */
-import type { PowerLevel } from "@aether/core/internal/fencing/levels";
-import type { BootOrder } from "@aether/core/internal/power/events";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 
 /** How long a management processor may show the old state after an order: what Ironic allows (power_state_change_timeout). */
 export const hardwareObeyMs = 60_000;

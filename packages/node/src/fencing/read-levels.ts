@@ -1,9 +1,9 @@
 /** Whether each level of a node would work now. It switches nothing. */
-import { leaseWaitOf } from "@aether/core/internal/fence/steps";
-import type { LeaseLevel, PowerLevel } from "@aether/core/internal/fencing/levels";
-import { levelsOf } from "@aether/core/internal/fencing/state";
+import { leaseWaitOf } from "@aether/core/internal/fencing/fence/steps";
+import type { LeaseLevel, PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import { levelsOf } from "@aether/core/internal/fencing/levels/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { PowerStatus } from "@aether/core/internal/power/routes";
+import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import type { FencePorts } from "./level-run.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";
 

@@ -2,9 +2,14 @@ import { fail } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
 import type { CloudError } from "@aether/cloud/internal/contract/provider";
-import { parseToken } from "@aether/core/internal/agent-protocol/token";
-import { enrolledWithinMs, openIntentsMax, planNodes, runningWithinMs } from "@aether/core/internal/fleet/plan";
-import { conditionsOf } from "@aether/core/internal/instance-condition/state";
+import { parseToken } from "@aether/core/internal/cluster/agent-protocol/token";
+import {
+  enrolledWithinMs,
+  openIntentsMax,
+  planNodes,
+  runningWithinMs,
+} from "@aether/core/internal/maintenance/provisioning/plan";
+import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { secretHash } from "../agent/keys.ts";
 import { makeJoins } from "../enrolment/joins.ts";
 import { cluster, joinsGiven, type FleetWorld } from "./testing/fleet-world.ts";

@@ -1,12 +1,12 @@
 /** Keeps the members on duty, and no agents, behind the load balancer that `[cloud] load_balancer` names, and leaves its other targets alone. */
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/internal/contract/provider";
-import { RecordTargets, WantTargets } from "@aether/core/internal/instance-condition/commands";
-import { conditionsOf, type Target, type Targets } from "@aether/core/internal/instance-condition/state";
-import { instances } from "@aether/core/internal/instance/state";
+import { RecordTargets, WantTargets } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
+import { conditionsOf, type Target, type Targets } from "@aether/core/internal/cluster/cloud-instance-condition/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { membersOnDuty } from "@aether/core/internal/node/state";
+import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
 import type { Answer } from "@aether/store/internal/types";
 import { ask, later, nothing, said, conditionOf, type Outcome } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";

@@ -1,9 +1,9 @@
 /** What each call to the vendor, or to a machine, comes to: a receipt for the log, something seen, or another try. No call decides anything. */
-import type { Area } from "@aether/core/internal/instance-condition/events";
-import type { Call, Observation } from "@aether/core/internal/fleet/plan";
-import { hasOtherPlace, type Places } from "@aether/core/internal/fleet/place";
-import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aether/core/internal/instance/commands";
-import { instances } from "@aether/core/internal/instance/state";
+import type { Area } from "@aether/core/internal/cluster/cloud-instance-condition/events";
+import type { Call, Observation } from "@aether/core/internal/maintenance/provisioning/plan";
+import { hasOtherPlace, type Places } from "@aether/core/internal/maintenance/provisioning/place";
+import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/internal/contract/provider";

@@ -8,7 +8,7 @@ import { paceOf, processSeams, providerOf } from "@aether/cloud/internal/provide
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
-import { joinedMembers } from "@aether/core/internal/node/state";
+import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { lookAtAddress } from "../client/look-at-address.ts";
 import type { MemberConfiguration } from "../configuration/member-configuration.ts";

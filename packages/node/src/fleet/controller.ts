@@ -1,9 +1,12 @@
 /** The controller of a cluster's cloud machines: connects to the cloud when this member leads, and again when the settings change. */
-import { clusters, theCluster } from "@aether/core/internal/cluster/state";
-import { entrances } from "@aether/core/internal/entrance/state";
-import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/internal/instance-condition/commands";
-import { managesInstances } from "@aether/core/internal/fleet/plan";
-import { conditionsOf, instanceConditions } from "@aether/core/internal/instance-condition/state";
+import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import {
+  RaiseInstanceCondition,
+  ResolveInstanceCondition,
+} from "@aether/core/internal/cluster/cloud-instance-condition/commands";
+import { managesInstances } from "@aether/core/internal/maintenance/provisioning/plan";
+import { conditionsOf, instanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Wakeup } from "@aether/core/internal/kernel/controller";
 import type { Gateway } from "../gateway/gateway.ts";

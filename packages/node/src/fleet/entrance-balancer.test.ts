@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
-import { shownEntrances } from "@aether/core/internal/entrance/routes";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { entranceBalancers } from "./entrance-balancer.ts";
 import { cluster } from "./testing/fleet-world.ts";
 import { hetzner, settle, worldOf } from "./testing/vendors.ts";

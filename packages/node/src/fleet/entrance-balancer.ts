@@ -1,10 +1,10 @@
 /** Keeps the machines of entrances behind the cloud's load balancers that they name, and leaves others' targets alone. */
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
-import { agents, standingOf } from "@aether/core/internal/agent/state";
-import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/entrance/balancer";
-import { entrances } from "@aether/core/internal/entrance/state";
-import { instances } from "@aether/core/internal/instance/state";
+import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/delivery/ingress/balancer";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { lookEveryMs, type BalancerParts } from "./balancer.ts";

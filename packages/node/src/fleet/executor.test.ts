@@ -1,5 +1,5 @@
-import { windowMs } from "@aether/core/internal/fleet/plan";
-import { conditionsOf } from "@aether/core/internal/instance-condition/state";
+import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
+import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
 import { aws, hetzner, nodesAt, onDuty, settle, turn, vendors, worldAtLevel2, worldOf } from "./testing/vendors.ts";

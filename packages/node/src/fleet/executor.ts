@@ -2,17 +2,20 @@
  * Carries out the plans for instances, a few calls at once, and records what came of them. An intent is in the log before its call, so a new
  * leader finds what the old one had begun and repeats it: every call is idempotent. An executor lives for one leadership at most.
  */
-import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/internal/instance-condition/commands";
-import { planNodes, type Call, type FleetSettings, type Observation } from "@aether/core/internal/fleet/plan";
-import { conditionsOf } from "@aether/core/internal/instance-condition/state";
-import { WantInstance } from "@aether/core/internal/instance/commands";
-import { instances, type InstanceRow } from "@aether/core/internal/instance/state";
+import {
+  RaiseInstanceCondition,
+  ResolveInstanceCondition,
+} from "@aether/core/internal/cluster/cloud-instance-condition/commands";
+import { planNodes, type Call, type FleetSettings, type Observation } from "@aether/core/internal/maintenance/provisioning/plan";
+import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
+import { WantInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
+import { instances, type InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
-import { agents } from "@aether/core/internal/agent/state";
-import { fences } from "@aether/core/internal/fence/state";
-import { fencings } from "@aether/core/internal/fencing/state";
-import { members } from "@aether/core/internal/node/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { fencings } from "@aether/core/internal/fencing/levels/state";
+import { members } from "@aether/core/internal/cluster/member/state";
 import type { Log } from "../process/log.ts";
 import { BackOff } from "../runner/back-off.ts";
 import type { ControllerContext } from "../runner/controller.ts";

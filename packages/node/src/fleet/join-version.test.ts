@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
-import { clusters } from "@aether/core/internal/cluster/state";
-import { instances } from "@aether/core/internal/instance/state";
+import { clusters } from "@aether/core/internal/cluster/cluster/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import { makeJoins } from "../enrolment/joins.ts";
 import { readUserData } from "../enrolment/user-data.ts";

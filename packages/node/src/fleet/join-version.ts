@@ -1,7 +1,7 @@
 /** Which version of the join file a leader puts into a member's user data: docs/internals/enrolment.md, "Older names". */
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { instances } from "@aether/core/internal/instance/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Joins } from "../enrolment/joins.ts";
 

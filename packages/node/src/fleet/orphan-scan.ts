@@ -1,7 +1,7 @@
 /** Now and then the leader lists what carries the cluster's labels: a machine that no row knows costs money and is nobody's. */
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
-import { instances } from "@aether/core/internal/instance/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { ask, later, nothing, conditionOf } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";

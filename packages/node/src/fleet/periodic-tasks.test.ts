@@ -3,7 +3,7 @@ import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { hetznerSpec, makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
 import { run } from "@aether/cloud/internal/testing/fault-matrix";
 import type { Labels } from "@aether/cloud/internal/contract/provider";
-import { conditionsOf } from "@aether/core/internal/instance-condition/state";
+import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { describe, expect, it } from "vitest";
 import { makeJoins } from "../enrolment/joins.ts";
 import { lookEveryMs, makeBalancer } from "./balancer.ts";

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { RotationRow } from "@aether/core/internal/rotation/state";
-import type { Phase } from "@aether/core/internal/rotation/transitions";
+import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
+import type { Phase } from "@aether/core/internal/identity/rotation/transitions";
 import { caPin, casIn, issuerIn } from "./ca-bundle.ts";
 import { deriveCa, deriveCaKey } from "./cluster-ca.ts";
 import { MemberCertificate } from "./member-certificate.ts";

@@ -1,11 +1,11 @@
 /** Whom this member refuses although the CA signed their certificate, by the rows that it has applied. */
-import { agents, standingOf } from "@aether/core/internal/agent/state";
+import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { loginRefusal } from "@aether/core/internal/login/view";
-import { isPersonRole, loginIdOf } from "@aether/core/internal/operator/person";
-import type { OperatorRow } from "@aether/core/internal/operator/state";
-import { accessRefusal, allOperators } from "@aether/core/internal/operator/view";
+import { loginRefusal } from "@aether/core/internal/identity/login/view";
+import { isPersonRole, loginIdOf } from "@aether/core/internal/identity/operator/person";
+import type { OperatorRow } from "@aether/core/internal/identity/operator/state";
+import { accessRefusal, allOperators } from "@aether/core/internal/identity/operator/view";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerIdentity } from "./certificate-identity.ts";
 

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { Agent, request, type IncomingMessage } from "node:http";
 import { connect, createSecureContext, type TLSSocket } from "node:tls";
 import { callbackify } from "node:util";
-import { agentAddressOf, sessionAlpn } from "@aether/core/internal/agent-protocol/endpoint";
-import type { Token } from "@aether/core/internal/agent-protocol/token";
+import { agentAddressOf, sessionAlpn } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import type { Token } from "@aether/core/internal/cluster/agent-protocol/token";
 import {
   installArtifactsPath,
   installPath,
@@ -13,7 +13,7 @@ import {
   type CallAnswer,
   type CallName,
   type CallRequest,
-} from "@aether/core/internal/install-protocol/calls";
+} from "@aether/core/internal/metal/install-protocol/calls";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterOfMember, pinOf } from "../agent/keys.ts";
 

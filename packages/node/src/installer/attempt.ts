@@ -1,8 +1,8 @@
 /** One attempt at a plan: its steps are shown, and reported to the cluster before they start. */
-import { factText } from "@aether/core/internal/hardware/facts";
-import type { Disk } from "@aether/core/internal/hardware/inventory";
-import { stepRepeatMs } from "@aether/core/internal/install-protocol/calls";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import { factText } from "@aether/core/internal/metal/hardware/facts";
+import type { Disk } from "@aether/core/internal/metal/hardware/inventory";
+import { stepRepeatMs } from "@aether/core/internal/metal/install-protocol/calls";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { Box } from "../agent/boot/box.ts";
 import { Refused, type Cluster } from "./cluster.ts";
 import type { Progress } from "./disk/write.ts";

@@ -1,5 +1,5 @@
 /** The cluster as the installer sees it: calls that are repeated over all members, for a limited time. */
-import type { CallAnswer, CallName, CallRequest } from "@aether/core/internal/install-protocol/calls";
+import type { CallAnswer, CallName, CallRequest } from "@aether/core/internal/metal/install-protocol/calls";
 import { isPassing, isRefused, type CallRefusal, type InstallClient } from "../install-client/client.ts";
 
 export class Refused extends Error {

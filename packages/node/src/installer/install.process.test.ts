@@ -1,7 +1,7 @@
 import { createPublicKey } from "node:crypto";
 import { closeSync, openSync, readFileSync, rmSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { InstallPlan } from "@aether/core/internal/install-protocol/objects";
+import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import { describe, expect, it } from "vitest";
 import { bootInstallerNext } from "../agent/boot/boot-installer.ts";
 import { findDisks } from "../agent/hardware/disks.ts";

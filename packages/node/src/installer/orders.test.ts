@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { aDisk, anInventory } from "@aether/core/internal/hardware/testing/inventories";
+import { aDisk, anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { casesOf, FakeRoot } from "../agent/hardware/testing/fake-root.ts";
 import type { Call } from "../install-client/client.ts";

@@ -1,6 +1,6 @@
 /** The installer's life: it asks for its order and carries it out, until a system is to be started. */
-import type { MachineInventory } from "@aether/core/internal/hardware/inventory";
-import type { Order } from "@aether/core/internal/install-protocol/calls";
+import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
+import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
 import type { Bench } from "./attempt.ts";
 import { bootDiskNext } from "./boot-order.ts";
 import { pauseMs } from "./cluster.ts";

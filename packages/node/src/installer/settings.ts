@@ -1,8 +1,8 @@
 /** The image's settings, and the check that this process runs in the image: docs/internals/installer.md. */
-import { parseToken, type Token } from "@aether/core/internal/agent-protocol/token";
-import { parseIp } from "@aether/core/internal/hardware/ip";
+import { parseToken, type Token } from "@aether/core/internal/cluster/agent-protocol/token";
+import { parseIp } from "@aether/core/internal/metal/hardware/ip";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { InstallerAccess } from "../agent/boot/esp.ts";
 import { bytesAt } from "../agent/hardware/sysfs.ts";
 import { addedAddresses } from "../agent/join-settings.ts";

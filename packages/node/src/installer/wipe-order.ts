@@ -1,6 +1,6 @@
 /** The order `wipe`, and the wipes of an installation's other disks. */
-import { diskText } from "@aether/core/internal/declared/disks";
-import type { Order } from "@aether/core/internal/install-protocol/calls";
+import { diskText } from "@aether/core/internal/metal/objects/disks";
+import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
 import type { Box } from "../agent/boot/box.ts";
 import { findDisks, type FoundDisk } from "../agent/hardware/disks.ts";
 import { stepsOf, type Bench } from "./attempt.ts";

@@ -1,12 +1,12 @@
 /** Answers the calls of installers, on any member. It knows no sockets, so the simulator runs it too (docs/internals/machines.md). */
 import { createHmac, hash } from "node:crypto";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { currentGeneration } from "@aether/core/internal/generation/state";
-import type { AgentCredentials } from "@aether/core/internal/install-protocol/calls";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import type { AgentCredentials } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
-import * as commands from "@aether/core/internal/machine/commands";
-import { announceAgain, tokenRefusal } from "@aether/core/internal/machine/enrollment";
-import { machines } from "@aether/core/internal/machine/state";
+import * as commands from "@aether/core/internal/metal/machine/commands";
+import { announceAgain, tokenRefusal } from "@aether/core/internal/metal/machine/enrollment";
+import { machines } from "@aether/core/internal/metal/machine/state";
 import { deadlineMs, type SessionPorts } from "../sessions/ports.ts";
 import { OrderPolls } from "./polls.ts";
 

@@ -1,12 +1,12 @@
-/** The install protocol against a real member: TLS, the CA, the artifact and a real agent. The rules are tested in core/src/machine. */
+/** The install protocol against a real member: TLS, the CA, the artifact and a real agent. The rules are tested in core/src/metal/machine. */
 import { hash, randomBytes } from "node:crypto";
 import { request } from "node:https";
 import { buffer } from "node:stream/consumers";
-import { agentAddressOf, sessionAlpn } from "@aether/core/internal/agent-protocol/endpoint";
-import { parseToken } from "@aether/core/internal/agent-protocol/token";
-import { fleetIn } from "@aether/core/internal/fleet-file/testing/files";
-import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
-import type { MachineDetail } from "@aether/core/internal/machine/shapes";
+import { agentAddressOf, sessionAlpn } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { parseToken } from "@aether/core/internal/cluster/agent-protocol/token";
+import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
+import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
+import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { makeToken } from "../agent/keys.ts";
 import { deriveCa } from "../identity/cluster-ca.ts";

@@ -1,10 +1,10 @@
-import { pollMs } from "@aether/core/internal/install-protocol/calls";
+import { pollMs } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject } from "@aether/core/internal/kernel/command";
-import { ReinstallMachine } from "@aether/core/internal/machine/commands";
-import { slotsSetting } from "@aether/core/internal/machine/limits";
-import { MachineBench, type Box } from "@aether/core/internal/machine/testing/machine-bench";
+import { ReinstallMachine } from "@aether/core/internal/metal/machine/commands";
+import { slotsSetting } from "@aether/core/internal/metal/machine/limits";
+import { MachineBench, type Box } from "@aether/core/internal/metal/machine/testing/machine-bench";
 import { registry } from "@aether/core/internal/registry";
-import { SetSetting } from "@aether/core/internal/setting/commands";
+import { SetSetting } from "@aether/core/internal/cluster/setting/commands";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { OrderPolls } from "./polls.ts";

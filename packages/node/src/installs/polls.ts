@@ -1,15 +1,15 @@
 /** The installers that wait at this member for their next order. A change costs the polls that it concerns. */
 import { hash } from "node:crypto";
-import { agents } from "@aether/core/internal/agent/state";
-import { pollMs, type BootstrapSecrets, type CallAnswer, type Order } from "@aether/core/internal/install-protocol/calls";
-import type { Plan } from "@aether/core/internal/install-protocol/objects";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { pollMs, type BootstrapSecrets, type CallAnswer, type Order } from "@aether/core/internal/metal/install-protocol/calls";
+import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { Draft } from "@aether/core/internal/machine/draft";
-import { announceAgain } from "@aether/core/internal/machine/enrollment";
-import { slotsMax } from "@aether/core/internal/machine/limits";
-import { orderOf } from "@aether/core/internal/machine/orders";
-import { machines, type MachineRow } from "@aether/core/internal/machine/state";
+import { Draft } from "@aether/core/internal/metal/machine/draft";
+import { announceAgain } from "@aether/core/internal/metal/machine/enrollment";
+import { slotsMax } from "@aether/core/internal/metal/machine/limits";
+import { orderOf } from "@aether/core/internal/metal/machine/orders";
+import { machines, type MachineRow } from "@aether/core/internal/metal/machine/state";
 import type { SessionPorts } from "../sessions/ports.ts";
 
 type Ports = Pick<SessionPorts, "store" | "timers" | "clock">;

@@ -1,9 +1,9 @@
 /** The install protocol over HTTP, on the port for agents. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { installArtifactsPath, installPath } from "@aether/core/internal/install-protocol/calls";
+import { installArtifactsPath, installPath } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { machines } from "@aether/core/internal/machine/state";
+import { machines } from "@aether/core/internal/metal/machine/state";
 import { sendProblem } from "../http/problem.ts";
 import type { SessionPorts } from "../sessions/ports.ts";
 import type { InstallDesk } from "./desk.ts";

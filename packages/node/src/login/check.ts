@@ -1,7 +1,7 @@
 /** `aether oidc check`: all that can be found out about a provider without a person logging in. */
-import { redirectUri } from "@aether/core/internal/login/protocol";
-import type { OidcProvider } from "@aether/core/internal/login/provider";
-import type { Finding } from "@aether/core/internal/login/routes";
+import { redirectUri } from "@aether/core/internal/identity/login/protocol";
+import type { OidcProvider } from "@aether/core/internal/identity/login/provider";
+import type { Finding } from "@aether/core/internal/identity/login/routes";
 import { beginDeviceFlow } from "./flows.ts";
 import { algorithms } from "./id-token.ts";
 import {

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, hash } from "node:crypto";
-import type { OidcProvider } from "@aether/core/internal/login/provider";
-import { sampleProvider } from "@aether/core/internal/login/testing/samples";
+import type { OidcProvider } from "@aether/core/internal/identity/login/provider";
+import { sampleProvider } from "@aether/core/internal/identity/login/testing/samples";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkProvider } from "./check.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";

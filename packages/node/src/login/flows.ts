@@ -1,7 +1,7 @@
 /** The authorization code flow with PKCE (RFC 7636) and the device flow (RFC 8628), as far as a member takes part. It keeps no state. */
 import { hash, randomBytes, type KeyObject } from "node:crypto";
-import { redirectUri, type LoginSteps, type Proof } from "@aether/core/internal/login/protocol";
-import { isSecureUrl, type OidcProvider } from "@aether/core/internal/login/provider";
+import { redirectUri, type LoginSteps, type Proof } from "@aether/core/internal/identity/login/protocol";
+import { isSecureUrl, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import { accountOf, claimOf, groupsOf, verifyIdToken } from "./id-token.ts";
 import { errorOf, LoginRefused, post, read, scopeOf, type Client, type Discovery, type JsonObject } from "./provider-client.ts";
 

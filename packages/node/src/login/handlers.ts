@@ -1,8 +1,8 @@
 /** Handlers of the API's routes for the provider and for logging out. */
 import { reject } from "@aether/core/internal/kernel/command";
-import { EndLogins } from "@aether/core/internal/login/commands";
-import { loginRoutes, oidcRoutes } from "@aether/core/internal/login/routes";
-import { loginIdOf } from "@aether/core/internal/operator/person";
+import { EndLogins } from "@aether/core/internal/identity/login/commands";
+import { loginRoutes, oidcRoutes } from "@aether/core/internal/identity/login/routes";
+import { loginIdOf } from "@aether/core/internal/identity/operator/person";
 import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { identityOf } from "../identity/guard.ts";
 import { handle, type Handler } from "../server/handler.ts";

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from "node:crypto";
-import { sampleProvider } from "@aether/core/internal/login/testing/samples";
+import { sampleProvider } from "@aether/core/internal/identity/login/testing/samples";
 import { SignJWT, UnsecuredJWT } from "jose";
 import { describe, expect, it } from "vitest";
 import { accountOf, groupsOf, verifyIdToken } from "./id-token.ts";

@@ -1,6 +1,6 @@
 /** Validation of ID tokens (OpenID Connect Core, 3.1.3.7), and what their claims say of a person. */
 import * as Schema from "effect/Schema";
-import { Line, type OidcProvider } from "@aether/core/internal/login/provider";
+import { Line, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import type { JSONWebKeySet } from "jose";
 import { isObject, LoginRefused, quote, type JsonObject } from "./provider-client.ts";
 

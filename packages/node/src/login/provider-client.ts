@@ -1,7 +1,7 @@
 /** A member's requests to the OpenID Connect provider. It is a public client (RFC 8252, 8.4), unless the provider demands a secret. */
 import { exchange, type Answer } from "@aether/cloud/internal/http/outbound";
 import { reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
-import { isSecureUrl, type OidcProvider } from "@aether/core/internal/login/provider";
+import { isSecureUrl, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

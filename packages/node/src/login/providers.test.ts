@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { sampleProvider } from "@aether/core/internal/login/testing/samples";
+import { sampleProvider } from "@aether/core/internal/identity/login/testing/samples";
 import { expect, it, onTestFinished } from "vitest";
 import { checkProvider } from "./check.ts";
 import { authenticate, beginDeviceFlow } from "./flows.ts";

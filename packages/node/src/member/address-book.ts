@@ -1,6 +1,6 @@
 /** Where members listen: what the world's rows say, and before there are any, what was known when the folder was formatted. */
 import type { World } from "@aether/core/internal/kernel/world";
-import { joinedMembers, memberByNumber } from "@aether/core/internal/node/state";
+import { joinedMembers, memberByNumber } from "@aether/core/internal/cluster/member/state";
 import type { NodeId } from "@aether/raft/internal/types";
 import type { PeerAddress } from "./peer-addresses.ts";
 

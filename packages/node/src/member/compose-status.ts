@@ -1,5 +1,5 @@
 /** Makes a member's own peer status, for the daemon and the simulator. */
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import type { CoreStatus } from "@aether/raft/internal/types";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";

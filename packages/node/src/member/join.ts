@@ -3,7 +3,7 @@
  * says, and joins under a member number of which no disk has ever promised anything.
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { JoinNode, RejoinNode } from "@aether/core/internal/node/commands";
+import { JoinNode, RejoinNode } from "@aether/core/internal/cluster/member/commands";
 import { randomUUID } from "node:crypto";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { NodeId } from "@aether/raft/internal/types";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { ClusterInitialised } from "@aether/core/internal/cluster/events";
-import { settledDayMs } from "@aether/core/internal/upgrade/versions";
+import { ClusterInitialised } from "@aether/core/internal/cluster/cluster/events";
+import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
 import { clusterId, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import type { EventStore } from "@aether/store/internal/types";
 import { settledLevel, type LevelStatus } from "./levels.ts";

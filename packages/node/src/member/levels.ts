@@ -1,6 +1,6 @@
 /** Which feature level the members of a cluster read, by their peer status. */
-import { levelToRaise } from "@aether/core/internal/cluster/feature-level";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { levelToRaise } from "@aether/core/internal/cluster/cluster/feature-level";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";
 

@@ -4,7 +4,7 @@
  */
 import * as Schema from "effect/Schema";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { ReleaseId } from "@aether/core/internal/upgrade/release";
+import { ReleaseId } from "@aether/core/internal/cluster/upgrade/release";
 import { WatermarkRecord } from "./watermarks.ts";
 import type { PeerHttp } from "./peer-http.ts";
 

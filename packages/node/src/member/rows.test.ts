@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { NodeRow } from "@aether/core/internal/node/state";
+import type { NodeRow } from "@aether/core/internal/cluster/member/state";
 import { registry } from "@aether/core/internal/registry";
 import { scanningWorld } from "@aether/core/internal/testing/full-scan";
 import { makeAddressBook, routeVia } from "./address-book.ts";

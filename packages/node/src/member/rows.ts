@@ -1,7 +1,7 @@
 /** The rows of the world that a daemon itself looks at. */
-import { theCluster, type ClusterRow } from "@aether/core/internal/cluster/state";
+import { theCluster, type ClusterRow } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { allMembers, hasJoined, holderOfNumber, members, type NodeRow } from "@aether/core/internal/node/state";
+import { allMembers, hasJoined, holderOfNumber, members, type NodeRow } from "@aether/core/internal/cluster/member/state";
 import type { PeerStatus } from "./peer-status.ts";
 
 /** Undefined until the cluster has been initialised. */

@@ -1,5 +1,5 @@
 import { registry } from "@aether/core/internal/registry";
-import { AgentLost, AgentRevoked } from "@aether/core/internal/agent/events";
+import { AgentLost, AgentRevoked } from "@aether/core/internal/cluster/agent/events";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { Kind } from "@aether/raft/internal/types";
 import { encodeEntry } from "@aether/store/internal/events/entry-codec";

@@ -1,5 +1,5 @@
 /** Measures the rounds of bidding that this member holds while it leads. */
-import { bidTopic } from "@aether/core/internal/bid/protocol";
+import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import type { Question, Reply } from "../sessions/questions.ts";
 import { counter } from "./kinds.ts";
 import type { Metric } from "./text-format.ts";

@@ -1,13 +1,13 @@
 /** What GET /metrics says of this member: facts that it has at hand, read at the moment of the request. */
-import { settings } from "@aether/core/internal/setting/state";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import { readdirSync } from "node:fs";
-import { backups } from "@aether/core/internal/backup-job/state";
-import { showFence } from "@aether/core/internal/fence/show";
-import { fences } from "@aether/core/internal/fence/state";
-import { fenceStates } from "@aether/core/internal/fence/transitions";
-import { allMembers } from "@aether/core/internal/node/state";
-import { contacts } from "@aether/core/internal/node/transitions";
-import { summariseAgents } from "@aether/core/internal/roster/summary";
+import { backups } from "@aether/core/internal/cluster/backup-job/state";
+import { showFence } from "@aether/core/internal/fencing/fence/show";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { fenceStates } from "@aether/core/internal/fencing/fence/transitions";
+import { allMembers } from "@aether/core/internal/cluster/member/state";
+import { contacts } from "@aether/core/internal/cluster/member/transitions";
+import { summariseAgents } from "@aether/core/internal/maintenance/nodes/summary";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { EventStore } from "@aether/store/internal/types";
 import { clusterRow } from "../member/rows.ts";

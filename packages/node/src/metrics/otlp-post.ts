@@ -3,7 +3,7 @@ import { STATUS_CODES } from "node:http";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { exchange } from "@aether/cloud/internal/http/outbound";
-import type { Collector } from "@aether/core/internal/metrics-export/events";
+import type { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
 
 const answerLimits = { withinMs: 60_000, bytesMax: 1024 * 1024 };
 

@@ -1,7 +1,7 @@
 /** All metrics of a running member, and their export by OTLP while the log names a collector. */
 import type { NodeFile } from "@aether/core/internal/config/node-file";
-import type { Collector } from "@aether/core/internal/metrics-export/events";
-import { collectorOf, metricsExports } from "@aether/core/internal/metrics-export/state";
+import type { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
+import { collectorOf, metricsExports } from "@aether/core/internal/monitoring/metrics-export/state";
 import type { Log } from "../process/log.ts";
 import { version } from "../process/version.ts";
 import type { NodeController } from "../runner/controller.ts";

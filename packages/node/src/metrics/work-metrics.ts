@@ -1,18 +1,18 @@
 /** What the cluster has and runs, counted by the rows' indexes. All members say the same. */
-import { firingAlerts } from "@aether/core/internal/alert/state";
-import { services } from "@aether/core/internal/application/state";
-import { auctions } from "@aether/core/internal/auction/state";
-import { deployments } from "@aether/core/internal/deployment/state";
-import { isFinal, states } from "@aether/core/internal/deployment/transitions";
+import { firingAlerts } from "@aether/core/internal/monitoring/alert/state";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { isFinal, states } from "@aether/core/internal/delivery/deployment/transitions";
 import { severities } from "@aether/core/internal/kernel/condition";
 import type { World } from "@aether/core/internal/kernel/world";
-import { machines } from "@aether/core/internal/machine/state";
-import { phases } from "@aether/core/internal/machine/transitions";
-import { liveStates, placements } from "@aether/core/internal/placement/state";
-import { serviceOf } from "@aether/core/internal/release/release";
-import { whole } from "@aether/core/internal/release/rollout";
-import { WorkloadType } from "@aether/core/internal/workload-spec/spec";
-import { workloads } from "@aether/core/internal/workload/state";
+import { machines } from "@aether/core/internal/metal/machine/state";
+import { phases } from "@aether/core/internal/metal/machine/transitions";
+import { liveStates, placements } from "@aether/core/internal/workloads/placement/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { whole } from "@aether/core/internal/delivery/release/rollout";
+import { WorkloadType } from "@aether/core/internal/workloads/spec/spec";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { gauge, gaugeBy } from "./kinds.ts";
 import type { Metric } from "./text-format.ts";
 

@@ -1,5 +1,5 @@
-import { lastingPorts } from "@aether/core/internal/service/address";
-import { addresses } from "@aether/core/internal/service/state";
+import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
+import { addresses } from "@aether/core/internal/delivery/discovery/state";
 import { describe, expect, it } from "vitest";
 import { serviceText, Site } from "../deployments/testing/site.ts";
 import { makeLog } from "../process/log.ts";

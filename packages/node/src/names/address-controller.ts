@@ -1,17 +1,17 @@
 /** The leader's controller of lasting addresses: each service that a workload uses has a row with its ports and shares. */
-import { services } from "@aether/core/internal/application/state";
-import { clusters, theCluster } from "@aether/core/internal/cluster/state";
-import { deployments } from "@aether/core/internal/deployment/state";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements, workloadOf } from "@aether/core/internal/placement/state";
-import { serviceOf } from "@aether/core/internal/release/release";
-import { UpdateAddress } from "@aether/core/internal/service/commands";
-import { addressLevel } from "@aether/core/internal/service/events";
-import { addresses } from "@aether/core/internal/service/state";
-import { wantedAddress } from "@aether/core/internal/service/wanted-address";
-import { workloads } from "@aether/core/internal/workload/state";
+import { placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { UpdateAddress } from "@aether/core/internal/delivery/discovery/commands";
+import { addressLevel } from "@aether/core/internal/delivery/discovery/events";
+import { addresses } from "@aether/core/internal/delivery/discovery/state";
+import { wantedAddress } from "@aether/core/internal/delivery/discovery/wanted-address";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { NodeController } from "../runner/controller.ts";
 
 const recheckMs = 500;

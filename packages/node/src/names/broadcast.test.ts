@@ -1,7 +1,7 @@
 /** Endpoints on their way from a member's rows into an agent's directory and file. */
-import { EndpointListed, EndpointUnlisted } from "@aether/core/internal/service/events";
-import { endpoint } from "@aether/core/internal/service/nouns";
-import { serviceVariables } from "@aether/core/internal/service/variables";
+import { EndpointListed, EndpointUnlisted } from "@aether/core/internal/delivery/discovery/events";
+import { endpoint } from "@aether/core/internal/delivery/discovery/nouns";
+import { serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
 import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
 import { expect, it } from "vitest";
 import { Directory } from "../agent/names/directory.ts";

@@ -1,8 +1,8 @@
 /** Keeps services in Consul's catalog, on one external node: https://developer.hashicorp.com/consul/api-docs/catalog. */
 import { isDeepStrictEqual } from "node:util";
 import { exchange, Pool } from "@aether/cloud/internal/http/outbound";
-import type { Endpoint } from "@aether/core/internal/service/endpoint";
-import type { ConsulTarget } from "@aether/core/internal/service/feed-target";
+import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
+import type { ConsulTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import { answerBytesMax, requestMs, type Sink, type SinkOptions } from "./sink.ts";
 
 interface Registration {

@@ -1,6 +1,6 @@
 /** The real controller and rules under a manual clock. Silent agents and dead ports take as long as they may. */
-import type { Probe } from "@aether/core/internal/service/probe";
-import { endpoints, limits } from "@aether/core/internal/service/state";
+import type { Probe } from "@aether/core/internal/delivery/discovery/probe";
+import { endpoints, limits } from "@aether/core/internal/delivery/discovery/state";
 import { afterEach, describe, expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 import { makeLog } from "../process/log.ts";

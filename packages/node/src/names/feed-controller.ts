@@ -1,9 +1,9 @@
 /** The leader's controller of feeds. What a feed has made is marked in its target, so a new leader reads it there. */
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { RecordFeed } from "@aether/core/internal/service/commands";
-import { bySlot, endpointOf } from "@aether/core/internal/service/endpoint";
-import type { FeedTarget } from "@aether/core/internal/service/feed-target";
-import { endpoints, feeds, type FeedRow } from "@aether/core/internal/service/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { RecordFeed } from "@aether/core/internal/delivery/discovery/commands";
+import { bySlot, endpointOf } from "@aether/core/internal/delivery/discovery/endpoint";
+import type { FeedTarget } from "@aether/core/internal/delivery/discovery/feed-target";
+import { endpoints, feeds, type FeedRow } from "@aether/core/internal/delivery/discovery/state";
 import type { Clock } from "@aether/raft/internal/types";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import type { Sink, SinkOptions } from "./sink.ts";

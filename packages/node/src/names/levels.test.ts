@@ -1,9 +1,9 @@
 /** Names in a cluster that has not reached their feature level yet. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/events";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { readyCluster } from "@aether/core/internal/testing/rules-bench";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { DeclareWorkload } from "@aether/core/internal/workload/commands";
-import { EndpointListed } from "@aether/core/internal/service/events";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { EndpointListed } from "@aether/core/internal/delivery/discovery/events";
 import { expect, it } from "vitest";
 import { joinBox } from "../sessions/testing/lab-box.ts";
 import { Lab } from "../sessions/testing/lab.ts";

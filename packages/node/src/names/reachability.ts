@@ -1,8 +1,14 @@
 /** What the leader knows of instances whose agents have fallen silent: docs/internals/names.md. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { workloadOf } from "@aether/core/internal/placement/state";
-import type { EndpointRow } from "@aether/core/internal/service/endpoint";
-import { connectMs, probeTargetsMax, probeTopic, type Probe, type ProbeAnswer } from "@aether/core/internal/service/probe";
+import { workloadOf } from "@aether/core/internal/workloads/placement/state";
+import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
+import {
+  connectMs,
+  probeTargetsMax,
+  probeTopic,
+  type Probe,
+  type ProbeAnswer,
+} from "@aether/core/internal/delivery/discovery/probe";
 import type { Question, Reply } from "../sessions/questions.ts";
 
 export type AskAgents = (question: Question) => Promise<readonly Reply[]>;

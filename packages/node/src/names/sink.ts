@@ -1,4 +1,4 @@
-import type { Endpoint } from "@aether/core/internal/service/endpoint";
+import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 
 /** A feed's target. It reads what the target holds once, and remembers its own changes. After a rejection it is not used again. */
 export interface Sink {

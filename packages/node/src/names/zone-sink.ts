@@ -1,9 +1,9 @@
 /** Keeps names in somebody's zone by dynamic updates (RFC 2136). A TXT record marks each name that the feed has made. */
 import { randomInt } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { Endpoint } from "@aether/core/internal/service/endpoint";
-import type { ZoneTarget } from "@aether/core/internal/service/feed-target";
-import { instanceName, portLabels, serviceName } from "@aether/core/internal/service/naming";
+import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
+import type { ZoneTarget } from "@aether/core/internal/delivery/discovery/feed-target";
+import { instanceName, portLabels, serviceName } from "@aether/core/internal/delivery/discovery/naming";
 import { addressData, classes, nameBytes, readName, recordBytes, srvData, types, words } from "../agent/names/wire.ts";
 import type { Sink, SinkOptions } from "./sink.ts";
 import { exchange, rcodeOf, type Answer, type TsigKey } from "./tsig.ts";

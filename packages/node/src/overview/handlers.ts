@@ -1,9 +1,9 @@
 /** Handlers of the overview, its stream, and the search in the log. */
 import type { ServerResponse } from "node:http";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { FleetView } from "@aether/core/internal/overview/fleet-view";
-import { overviewRoutes } from "@aether/core/internal/overview/routes";
-import type { Overview } from "@aether/core/internal/overview/shapes";
+import { FleetView } from "@aether/core/internal/monitoring/overview/fleet-view";
+import { overviewRoutes } from "@aether/core/internal/monitoring/overview/routes";
+import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { OperationDeps } from "../gateway/operations.ts";
 import { wholeNumber } from "../http/events-feed.ts";

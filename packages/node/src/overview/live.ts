@@ -1,14 +1,14 @@
 /** The overview of the present. All readers of a member share one, which is kept only while somebody looks. */
 import type { Writable } from "node:stream";
-import type { MemberSight } from "@aether/core/internal/health/verdict";
-import { FleetView } from "@aether/core/internal/overview/fleet-view";
+import type { MemberSight } from "@aether/core/internal/monitoring/health/verdict";
+import { FleetView } from "@aether/core/internal/monitoring/overview/fleet-view";
 import {
   heartbeatMs,
   type BriefEntry,
   type Changes,
   type Overview,
   type OverviewParts,
-} from "@aether/core/internal/overview/shapes";
+} from "@aether/core/internal/monitoring/overview/shapes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { newestEntries, type LogSource } from "./search.ts";

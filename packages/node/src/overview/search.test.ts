@@ -1,4 +1,4 @@
-import { AgentExpected } from "@aether/core/internal/agent/events";
+import { AgentExpected } from "@aether/core/internal/cluster/agent/events";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";

@@ -1,8 +1,8 @@
 /** Reads the log backwards, a bounded part at a time. */
-import { isCovered } from "@aether/core/internal/alert/state";
+import { isCovered } from "@aether/core/internal/monitoring/alert/state";
 import type { DomainEvent, RecordedEntry } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import type { BriefEntry, Found } from "@aether/core/internal/overview/shapes";
+import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { firstAfter } from "../past/times.ts";

@@ -4,7 +4,7 @@
  */
 import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Moment } from "@aether/core/internal/overview/shapes";
+import type { Moment } from "@aether/core/internal/monitoring/overview/shapes";
 import { Damaged, packValue, seal, unpackValue, unseal } from "@aether/store/internal/events/value-codec";
 import { ownPace } from "@aether/store/internal/pace";
 import type { FrozenRow, FrozenState } from "@aether/store/internal/types";

@@ -3,7 +3,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Route } from "@aether/core/internal/kernel/route";
 import { byText, sortSteps } from "@aether/core/internal/kernel/sort-steps";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import { joinedMembers } from "@aether/core/internal/node/state";
+import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { wholeNumber } from "../http/events-feed.ts";

@@ -4,7 +4,7 @@ import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/eve
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { Moment, Moments } from "@aether/core/internal/overview/shapes";
+import type { Moment, Moments } from "@aether/core/internal/monitoring/overview/shapes";
 import { nounOf } from "@aether/store/internal/events/applied-state";
 import { nextStored } from "@aether/store/internal/events/rows";
 import { readTurns } from "@aether/store/internal/turns";

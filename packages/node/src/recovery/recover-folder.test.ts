@@ -1,8 +1,8 @@
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import type { NodeRow } from "@aether/core/internal/node/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import type { NodeRow } from "@aether/core/internal/cluster/member/state";
 import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { openWatermarks } from "../member/watermarks.ts";
 import { readPeerAddresses } from "../member/peer-addresses.ts";

@@ -6,8 +6,8 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { parseRelease, type Release } from "@aether/core/internal/upgrade/release";
-import { firstRelease } from "@aether/core/internal/upgrade/versions";
+import { parseRelease, type Release } from "@aether/core/internal/cluster/upgrade/release";
+import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { readIfThere } from "../member/durable-file.ts";
 
 /** Ten times a usual one. */

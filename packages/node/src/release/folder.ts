@@ -2,8 +2,8 @@
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
-import { FailedTrial, parseRelease, ReleaseId, type Release } from "@aether/core/internal/upgrade/release";
-import { releaseIdPattern } from "@aether/core/internal/upgrade/versions";
+import { FailedTrial, parseRelease, ReleaseId, type Release } from "@aether/core/internal/cluster/upgrade/release";
+import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
 import { readIfThere, writeDurably } from "../member/durable-file.ts";
 
 const ProcessId = Schema.Struct({ pid: Schema.Number, start: Schema.String });

@@ -2,8 +2,8 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Release } from "@aether/core/internal/upgrade/release";
-import { compareVersions, levelFault } from "@aether/core/internal/upgrade/versions";
+import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import { compareVersions, levelFault } from "@aether/core/internal/cluster/upgrade/versions";
 import { openHttpClient } from "../client/http-client.ts";
 import type { Log } from "../process/log.ts";
 import type { ClientTlsOptions } from "../identity/tls.ts";

@@ -1,6 +1,6 @@
 /** The manifest of a release that is made of this version's code. */
-import { featureLevel, featureLevelOldest } from "@aether/core/internal/cluster/feature-level";
-import type { Release } from "@aether/core/internal/upgrade/release";
+import { featureLevel, featureLevelOldest } from "@aether/core/internal/cluster/cluster/feature-level";
+import type { Release } from "@aether/core/internal/cluster/upgrade/release";
 import { daemonNodeOptions } from "../process/node-options.ts";
 import { version } from "../process/version.ts";
 import { buildOf } from "./archive.ts";

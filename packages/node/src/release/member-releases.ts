@@ -1,8 +1,8 @@
 /** What a running daemon does with releases: it receives, stages and activates them, one thing at a time. */
 import { rm } from "node:fs/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import type { MemberRelease, Release } from "@aether/core/internal/upgrade/release";
-import { levelFault } from "@aether/core/internal/upgrade/versions";
+import type { MemberRelease, Release } from "@aether/core/internal/cluster/upgrade/release";
+import { levelFault } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Log } from "../process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { sha256Of } from "./archive.ts";

@@ -1,7 +1,7 @@
 /** The program that this process runs, and how it becomes another one. */
 import { accessSync, constants, openSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Release } from "@aether/core/internal/upgrade/release";
+import type { Release } from "@aether/core/internal/cluster/upgrade/release";
 import { identifyRelease, ownPlatform } from "./identify.ts";
 
 /** Where the parts of a release can be read. */

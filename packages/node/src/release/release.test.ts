@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { firstRelease } from "@aether/core/internal/upgrade/versions";
+import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { makeLog } from "../process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { releaseOfMost } from "./follow.ts";

@@ -1,16 +1,16 @@
 /** Volumes that grow, lie elsewhere, pass to a renamed workload, or have readers. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { placements } from "@aether/core/internal/placement/state";
-import { placementView } from "@aether/core/internal/placement/view";
-import { accountOf } from "@aether/core/internal/scheduler/ledger";
-import { showVolume } from "@aether/core/internal/scheduler/show-volume";
-import { defaultPolicy } from "@aether/core/internal/tenant/policy";
-import { volumeBackup } from "@aether/core/internal/volume/restore";
-import { volumes } from "@aether/core/internal/volume/state";
-import { volumeView } from "@aether/core/internal/volume/view";
-import { defaultBackupPolicy } from "@aether/core/internal/workload-spec/backup";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
+import { accountOf } from "@aether/core/internal/workloads/scheduler/ledger";
+import { showVolume } from "@aether/core/internal/workloads/scheduler/show-volume";
+import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
+import { volumeBackup } from "@aether/core/internal/storage/volume/restore";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { volumeView } from "@aether/core/internal/storage/volume/view";
+import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 

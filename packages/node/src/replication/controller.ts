@@ -1,12 +1,12 @@
 /** The leader's controller of replicated volumes: it finds replicas, has copies made when they are due, and promotes within `max_loss`. */
-import { agents } from "@aether/core/internal/agent/state";
-import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/bid/protocol";
-import { fences } from "@aether/core/internal/fence/state";
-import { generations, isSettled } from "@aether/core/internal/generation/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements } from "@aether/core/internal/placement/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import {
   answers,
   lossOf,
@@ -15,13 +15,13 @@ import {
   specOfVolume,
   userOfVolume,
   workloadOfVolume,
-} from "@aether/core/internal/scheduler/replicas";
-import { rivalOf } from "@aether/core/internal/scheduler/rival";
-import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/volume/commands";
-import { volumes, type Volume } from "@aether/core/internal/volume/state";
-import { needsIn } from "@aether/core/internal/secret/needs";
-import type { Replication } from "@aether/core/internal/workload-spec/spec";
-import { workloads } from "@aether/core/internal/workload/state";
+} from "@aether/core/internal/workloads/scheduler/replicas";
+import { rivalOf } from "@aether/core/internal/workloads/scheduler/rival";
+import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/storage/volume/commands";
+import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
+import { needsIn } from "@aether/core/internal/workloads/secret/needs";
+import type { Replication } from "@aether/core/internal/workloads/spec/spec";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { reasonOf } from "../agent/work/record.ts";
 import { bidRulesOf } from "../auctions/announcement.ts";
 import { Candidates } from "../auctions/candidates.ts";

@@ -1,5 +1,5 @@
 /** Has two agents make one copy, and passes their frames. */
-import type { CopyOrder } from "@aether/core/internal/volume/order";
+import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import type { WebSocket } from "ws";
 import { firstFrame, parseFrame, type StreamFrame } from "../agent/streams/hop.ts";
 import { splice } from "../streams/splice.ts";

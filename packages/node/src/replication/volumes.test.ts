@@ -1,13 +1,13 @@
 /** What becomes of an instance with a volume when its node dies or drains. */
-import { agents } from "@aether/core/internal/agent/state";
-import { ClusterRecovered } from "@aether/core/internal/cluster/events";
-import { GenerationBegun, GenerationSettled } from "@aether/core/internal/generation/events";
-import { currentGeneration, generationId } from "@aether/core/internal/generation/state";
-import { placements } from "@aether/core/internal/placement/state";
-import { accountOf } from "@aether/core/internal/scheduler/ledger";
-import { showVolume } from "@aether/core/internal/scheduler/show-volume";
-import { volumes } from "@aether/core/internal/volume/state";
-import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
+import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
+import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { accountOf } from "@aether/core/internal/workloads/scheduler/ledger";
+import { showVolume } from "@aether/core/internal/workloads/scheduler/show-volume";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { registry } from "@aether/core/internal/registry";
-import type { RotationRow } from "@aether/core/internal/rotation/state";
-import type { Phase } from "@aether/core/internal/rotation/transitions";
+import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
+import type { Phase } from "@aether/core/internal/identity/rotation/transitions";
 import type { AgentCertificate } from "../sessions/ports.ts";
 import { agentMoves, movesPerSecond } from "./agent-moves.ts";
 

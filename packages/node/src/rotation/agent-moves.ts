@@ -1,7 +1,7 @@
 /** Brings the agents of a member to the new CA, each right after a confirmation, when its lease has the most time left. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { holderId } from "@aether/core/internal/rotation/state";
+import { holderId } from "@aether/core/internal/identity/rotation/state";
 import type { SessionPorts } from "../sessions/ports.ts";
 import { refuse } from "../sessions/session.ts";
 import type { RotationService } from "./service.ts";

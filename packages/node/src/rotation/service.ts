@@ -2,12 +2,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
-import { members } from "@aether/core/internal/node/state";
-import { isPersonRole } from "@aether/core/internal/operator/person";
-import { operatorOf } from "@aether/core/internal/operator/view";
-import { AbandonRotation, RecordRotationReceipt } from "@aether/core/internal/rotation/commands";
-import { memberHolders } from "@aether/core/internal/rotation/holders";
-import { rotationRoutes } from "@aether/core/internal/rotation/routes";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { isPersonRole } from "@aether/core/internal/identity/operator/person";
+import { operatorOf } from "@aether/core/internal/identity/operator/view";
+import { AbandonRotation, RecordRotationReceipt } from "@aether/core/internal/identity/rotation/commands";
+import { memberHolders } from "@aether/core/internal/identity/rotation/holders";
+import { rotationRoutes } from "@aether/core/internal/identity/rotation/routes";
 import {
   hasReceipt,
   holderId,
@@ -16,8 +16,8 @@ import {
   rotationId,
   rotations,
   type RotationRow,
-} from "@aether/core/internal/rotation/state";
-import { authoritiesHeader, duties, isRunning } from "@aether/core/internal/rotation/transitions";
+} from "@aether/core/internal/identity/rotation/state";
+import { authoritiesHeader, duties, isRunning } from "@aether/core/internal/identity/rotation/transitions";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Gateway } from "../gateway/gateway.ts";
 import { caPin, casIn, issuerIn } from "../identity/ca-bundle.ts";

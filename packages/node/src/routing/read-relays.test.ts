@@ -1,5 +1,5 @@
-import { noTraffic } from "@aether/core/internal/routing/traffic";
-import { UpdateAddress } from "@aether/core/internal/service/commands";
+import { noTraffic } from "@aether/core/internal/delivery/routing/traffic";
+import { UpdateAddress } from "@aether/core/internal/delivery/discovery/commands";
 import { expect, it } from "vitest";
 import { Site } from "../deployments/testing/site.ts";
 import { readRelays } from "./read-relays.ts";

@@ -1,12 +1,12 @@
 /** The traffic of a service that has no routes: what the relays of its callers' nodes have counted. */
 import * as Schema from "effect/Schema";
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { isActive, placements } from "@aether/core/internal/placement/state";
-import { SideReading, trafficTopic, type TrafficReading } from "@aether/core/internal/routing/traffic";
-import { addressLevel } from "@aether/core/internal/service/events";
-import { addresses } from "@aether/core/internal/service/state";
-import { workloads } from "@aether/core/internal/workload/state";
+import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
+import { SideReading, trafficTopic, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
+import { addressLevel } from "@aether/core/internal/delivery/discovery/events";
+import { addresses } from "@aether/core/internal/delivery/discovery/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Question, Reply } from "../sessions/questions.ts";
 
 const withinMs = 800;

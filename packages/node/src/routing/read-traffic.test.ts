@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
-import { noTraffic } from "@aether/core/internal/routing/traffic";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { noTraffic } from "@aether/core/internal/delivery/routing/traffic";
 import { Market } from "../auctions/testing/market.ts";
 import { trafficReader } from "./read-traffic.ts";
 

@@ -1,8 +1,8 @@
 /** The port {@link ReadTraffic} on a member: it asks the live entrances through the members that serve them. */
 import * as Schema from "effect/Schema";
-import { liveEntrances } from "@aether/core/internal/entrance/state";
+import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { SideReading, trafficTopic, type ReadTraffic } from "@aether/core/internal/routing/traffic";
+import { SideReading, trafficTopic, type ReadTraffic } from "@aether/core/internal/delivery/routing/traffic";
 import type { Question, Reply } from "../sessions/questions.ts";
 
 const withinMs = 800;

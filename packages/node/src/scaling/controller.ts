@@ -1,15 +1,15 @@
 /** The leader's controller that samples each service that scales once a second, and sets its total (docs/internals/scaling.md). */
-import { ScaleService } from "@aether/core/internal/application/commands";
-import { services, type Service } from "@aether/core/internal/application/state";
-import { deployments } from "@aether/core/internal/deployment/state";
+import { ScaleService } from "@aether/core/internal/delivery/application/commands";
+import { services, type Service } from "@aether/core/internal/delivery/application/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { Autoscaler } from "@aether/core/internal/scaling/autoscaler";
-import { minuteOf } from "@aether/core/internal/scaling/history";
-import { costMax } from "@aether/core/internal/scaling/onnx/model";
-import { liveOf, type Observed } from "@aether/core/internal/scaling/report";
-import type { ScalingLive } from "@aether/core/internal/scaling/routes";
-import { causeOf } from "@aether/core/internal/scaling/scaler";
+import { Autoscaler } from "@aether/core/internal/delivery/scaling/autoscaler";
+import { minuteOf } from "@aether/core/internal/delivery/scaling/history";
+import { costMax } from "@aether/core/internal/delivery/scaling/onnx/model";
+import { liveOf, type Observed } from "@aether/core/internal/delivery/scaling/report";
+import type { ScalingLive } from "@aether/core/internal/delivery/scaling/routes";
+import { causeOf } from "@aether/core/internal/delivery/scaling/scaler";
 import type { NodeController } from "../runner/controller.ts";
 import { historyKey, type HistoryStore } from "./history-store.ts";
 import { LoadMeter, readLoad, subjectOf, type Ask, type Readings, type Subject } from "./load-meter.ts";

@@ -1,9 +1,9 @@
 /** Keeps every member's histories current and on disk, so that forecasts outlast a change of leader and a restart. */
 import * as Schema from "effect/Schema";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { services } from "@aether/core/internal/application/state";
-import { minuteMs } from "@aether/core/internal/scaling/history";
-import { Histories, historiesPerRequest } from "@aether/core/internal/scaling/routes";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { minuteMs } from "@aether/core/internal/delivery/scaling/history";
+import { Histories, historiesPerRequest } from "@aether/core/internal/delivery/scaling/routes";
 import type { NodeController } from "../runner/controller.ts";
 import { scalingServices } from "./controller.ts";
 import { historyKey, type HistoryStore } from "./history-store.ts";

@@ -2,9 +2,9 @@
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
-import type { Service } from "@aether/core/internal/application/state";
-import { History } from "@aether/core/internal/scaling/history";
-import { Series } from "@aether/core/internal/scaling/routes";
+import type { Service } from "@aether/core/internal/delivery/application/state";
+import { History } from "@aether/core/internal/delivery/scaling/history";
+import { Series } from "@aether/core/internal/delivery/scaling/routes";
 
 const isSeries = Schema.is(Series);
 

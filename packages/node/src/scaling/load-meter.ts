@@ -1,14 +1,14 @@
 /** Turns the counters of agents and entrances into one sample a second for each service that scales. */
 import * as Schema from "effect/Schema";
-import { sidesOf, type Side } from "@aether/core/internal/application/sides";
-import type { Service } from "@aether/core/internal/application/state";
-import { liveEntrances } from "@aether/core/internal/entrance/state";
+import { sidesOf, type Side } from "@aether/core/internal/delivery/application/sides";
+import type { Service } from "@aether/core/internal/delivery/application/state";
+import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { whole } from "@aether/core/internal/release/rollout";
-import { addTraffic, latencyBoundsMs, noTraffic } from "@aether/core/internal/routing/counters";
-import { TrafficMeter, type TrafficReading } from "@aether/core/internal/routing/traffic";
-import { cpuTopic, type CpuAnswer } from "@aether/core/internal/scaling/cpu-topic";
-import type { Sample } from "@aether/core/internal/scaling/window";
+import { whole } from "@aether/core/internal/delivery/release/rollout";
+import { addTraffic, latencyBoundsMs, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { TrafficMeter, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
+import { cpuTopic, type CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
+import type { Sample } from "@aether/core/internal/delivery/scaling/window";
 import { trafficReader } from "../routing/read-traffic.ts";
 import type { Question, Reply } from "../sessions/questions.ts";
 

@@ -1,8 +1,8 @@
 /** The forecasters that the leader runs. They are loaded one at a time, beside its passes. */
-import { loadForecaster } from "@aether/core/internal/scaling/forecast";
-import type { Model } from "@aether/core/internal/scaling/onnx/model";
-import { BadModel } from "@aether/core/internal/scaling/onnx/protobuf";
-import type { ScalingPolicy } from "@aether/core/internal/scaling/policy";
+import { loadForecaster } from "@aether/core/internal/delivery/scaling/forecast";
+import type { Model } from "@aether/core/internal/delivery/scaling/onnx/model";
+import { BadModel } from "@aether/core/internal/delivery/scaling/onnx/protobuf";
+import type { ScalingPolicy } from "@aether/core/internal/delivery/scaling/policy";
 
 /** An artifact's bytes. Rejects with `BadModel` for one that is too large. */
 export type ReadModel = (digest: string) => Promise<Uint8Array>;

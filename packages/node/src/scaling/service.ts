@@ -1,8 +1,8 @@
 /** Scaling on a member: its two controllers, and what its routes need. */
 import { readFile } from "node:fs/promises";
-import { artifacts } from "@aether/core/internal/artifact/state";
-import { modelBytesMax } from "@aether/core/internal/scaling/onnx/model";
-import { BadModel } from "@aether/core/internal/scaling/onnx/protobuf";
+import { artifacts } from "@aether/core/internal/workloads/artifact/state";
+import { modelBytesMax } from "@aether/core/internal/delivery/scaling/onnx/model";
+import { BadModel } from "@aether/core/internal/delivery/scaling/onnx/protobuf";
 import type { ArtifactParts, ArtifactService } from "../artifacts/service.ts";
 import { makePeerHttp, type PeerHttp } from "../member/peer-http.ts";
 import type { NodeController } from "../runner/controller.ts";

@@ -7,8 +7,8 @@ import {
   secretVariable,
   type SecretReference,
 } from "@aether/core/internal/config/references";
-import { purposes, type Purpose } from "@aether/core/internal/secret/names";
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { purposes, type Purpose } from "@aether/core/internal/workloads/secret/names";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 
 export interface SecretPlaces {
   readonly member: string;

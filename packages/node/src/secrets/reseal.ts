@@ -1,8 +1,8 @@
 /** Brings every value under the sealing key, while the cluster secret is being replaced. Workloads notice nothing. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
-import { ResealSecret } from "@aether/core/internal/secret/commands";
-import { secrets, type SecretRow } from "@aether/core/internal/secret/state";
+import { ResealSecret } from "@aether/core/internal/workloads/secret/commands";
+import { secrets, type SecretRow } from "@aether/core/internal/workloads/secret/state";
 import type { NodeController } from "../runner/controller.ts";
 import type { Keyring } from "./keyring.ts";
 import { seal, unseal, type SealingKey } from "./seal.ts";

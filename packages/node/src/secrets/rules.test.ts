@@ -1,20 +1,20 @@
 /** The rules of secrets, with the real scheduler. */
 import { describe, expect, it } from "vitest";
-import { FencingSet } from "@aether/core/internal/fencing/events";
-import { placements } from "@aether/core/internal/placement/state";
-import { placementView } from "@aether/core/internal/placement/view";
+import { FencingSet } from "@aether/core/internal/fencing/levels/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { secretGrants } from "@aether/core/internal/secret-grants";
-import { vaultSample } from "@aether/core/internal/secret-store/testing/samples";
-import { reactionRefusal } from "@aether/core/internal/secret/announce";
-import { secretBackup } from "@aether/core/internal/secret/backup";
-import { needsIn } from "@aether/core/internal/secret/needs";
-import { pathFor } from "@aether/core/internal/secret/routes";
-import { listSecrets } from "@aether/core/internal/secret/show";
-import { secrets } from "@aether/core/internal/secret/state";
-import { sealedSample } from "@aether/core/internal/secret/testing/samples";
-import { atLevel } from "@aether/core/internal/fleet/testing/modelled-cloud";
+import { vaultSample } from "@aether/core/internal/workloads/secret-store/testing/samples";
+import { reactionRefusal } from "@aether/core/internal/workloads/secret/announce";
+import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
+import { needsIn } from "@aether/core/internal/workloads/secret/needs";
+import { pathFor } from "@aether/core/internal/workloads/secret/routes";
+import { listSecrets } from "@aether/core/internal/workloads/secret/show";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
+import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
 import { memberOf, operator, readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { caKeys, SecretMarket } from "./testing/secret-market.ts";
 
 const tiny = { resources: { cpuMillis: 1, memoryBytes: 1024 * 1024, diskBytes: 0 } };

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { secretBytesMax } from "@aether/core/internal/secret/names";
-import { Sealed } from "@aether/core/internal/secret/events";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { is } from "effect/Schema";
 import { deriveCaKey } from "../identity/cluster-ca.ts";
 import { seal, sealingKeyOf, unseal } from "./seal.ts";

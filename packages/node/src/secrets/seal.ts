@@ -1,6 +1,6 @@
 /** Seals and opens the cluster's secrets. The format is in docs/internals/secrets.md, and stored values depend on it. */
 import { createCipheriv, createDecipheriv, createHmac, createPrivateKey, hkdfSync } from "node:crypto";
-import type { Sealed } from "@aether/core/internal/secret/events";
+import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 
 /** The member's CA private keys as PEM, the sealing one first. There are two while the cluster secret is being replaced. */
 export type CaKeys = () => Promise<readonly string[]>;

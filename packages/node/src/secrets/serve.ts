@@ -1,12 +1,12 @@
 /** Gives agents the secrets that they are granted: one question, and one frame for each reference (docs/internals/secrets.md). */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { parseSecretReference, type SecretReference } from "@aether/core/internal/config/references";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { World } from "@aether/core/internal/kernel/world";
-import { currentGeneration } from "@aether/core/internal/generation/state";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import { secretGrants } from "@aether/core/internal/secret-grants";
-import { fetchedMax, type FetchedSecret } from "@aether/core/internal/secret/names";
-import { sealedAt } from "@aether/core/internal/secret/state";
+import { fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { firstFrame } from "../agent/streams/hop.ts";
 import type { Gateway } from "../gateway/gateway.ts";

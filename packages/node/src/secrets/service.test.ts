@@ -1,16 +1,16 @@
 /** What a member gives to whom. */
 import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
 import { envSecrets } from "@aether/cloud/internal/secrets/env-secrets";
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { parseSecretReference } from "@aether/core/internal/config/references";
-import { drillQuorum } from "@aether/core/internal/fence/drill";
-import { currentGeneration } from "@aether/core/internal/generation/state";
+import { drillQuorum } from "@aether/core/internal/fencing/fence/drill";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import { reject } from "@aether/core/internal/kernel/command";
-import { SecretStoreSet } from "@aether/core/internal/secret-store/events";
-import { vaultSample } from "@aether/core/internal/secret-store/testing/samples";
-import type { FetchedSecret } from "@aether/core/internal/secret/names";
-import { countSealedBy } from "@aether/core/internal/secret/state";
-import { sealedSample } from "@aether/core/internal/secret/testing/samples";
+import { SecretStoreSet } from "@aether/core/internal/workloads/secret-store/events";
+import { vaultSample } from "@aether/core/internal/workloads/secret-store/testing/samples";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
+import { countSealedBy } from "@aether/core/internal/workloads/secret/state";
+import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished } from "vitest";
 import type { AgentCertificate } from "../sessions/ports.ts";

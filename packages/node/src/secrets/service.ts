@@ -1,16 +1,22 @@
 /** A member's sources of secrets: the cluster's own, then the outside store that is declared for the path. */
 import type { Secrets } from "@aether/cloud/internal/contract/provider";
 import { fieldOf } from "@aether/cloud/internal/secrets/secret-field";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { SecretReference } from "@aether/core/internal/config/references";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
-import type { SecretStore } from "@aether/core/internal/secret-store/events";
-import { storeFor } from "@aether/core/internal/secret-store/state";
-import { otherOwnersOf, purposeOf, purposes, type FetchedSecret, type Purpose } from "@aether/core/internal/secret/names";
-import { sealedAt } from "@aether/core/internal/secret/state";
-import { tenants } from "@aether/core/internal/tenant/state";
-import { decodeText } from "@aether/core/internal/text/decode-text";
-import { referenceText } from "@aether/core/internal/workload-spec/secrets";
+import type { SecretStore } from "@aether/core/internal/workloads/secret-store/events";
+import { storeFor } from "@aether/core/internal/workloads/secret-store/state";
+import {
+  otherOwnersOf,
+  purposeOf,
+  purposes,
+  type FetchedSecret,
+  type Purpose,
+} from "@aether/core/internal/workloads/secret/names";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
+import { tenants } from "@aether/core/internal/workloads/tenant/state";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { SecretFault } from "./fault.ts";
 import { makeKeyring, type Keyring } from "./keyring.ts";
 import { LoginTurns } from "./login-turns.ts";

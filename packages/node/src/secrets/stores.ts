@@ -1,11 +1,11 @@
 /** Reads from Vault and from the cloud's store, through the interface that they share. */
 import type { CloudError, Secrets, SecretValue } from "@aether/cloud/internal/contract/provider";
 import { VaultClient, type FellowLogins } from "@aether/cloud/internal/secrets/vault";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { SecretReference } from "@aether/core/internal/config/references";
 import type { Stored } from "@aether/core/internal/kernel/world";
-import type { SecretStore, Vault } from "@aether/core/internal/secret-store/events";
-import { secretStores } from "@aether/core/internal/secret-store/state";
+import type { SecretStore, Vault } from "@aether/core/internal/workloads/secret-store/events";
+import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { result, runPromise } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { isSuccess } from "effect/Result";

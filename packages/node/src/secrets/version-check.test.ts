@@ -1,7 +1,7 @@
 /** A secret that changes in Vault reaches its workloads. */
 import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
-import { vaultSample } from "@aether/core/internal/secret-store/testing/samples";
-import { secretVersions } from "@aether/core/internal/secret-version/state";
+import { vaultSample } from "@aether/core/internal/workloads/secret-store/testing/samples";
+import { secretVersions } from "@aether/core/internal/workloads/secret-version/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished } from "vitest";
 import { SecretFault } from "./fault.ts";

@@ -2,12 +2,12 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
-import { secretStores, storeFor } from "@aether/core/internal/secret-store/state";
-import { checkEveryMs, followedPathsOf, storeToCheck } from "@aether/core/internal/secret-version/checked";
-import { ReconcileSecretVersion, RecordSecretVersion } from "@aether/core/internal/secret-version/commands";
-import { secretVersions } from "@aether/core/internal/secret-version/state";
-import { secrets } from "@aether/core/internal/secret/state";
-import { workloads } from "@aether/core/internal/workload/state";
+import { secretStores, storeFor } from "@aether/core/internal/workloads/secret-store/state";
+import { checkEveryMs, followedPathsOf, storeToCheck } from "@aether/core/internal/workloads/secret-version/checked";
+import { ReconcileSecretVersion, RecordSecretVersion } from "@aether/core/internal/workloads/secret-version/commands";
+import { secretVersions } from "@aether/core/internal/workloads/secret-version/state";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
 import { SecretFault } from "./fault.ts";
 

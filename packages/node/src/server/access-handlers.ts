@@ -1,7 +1,7 @@
 /** Handlers of the streams to workloads. */
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
-import { AccessRequest, accessRoutes, LogsRequest } from "@aether/core/internal/access/routes";
+import { AccessRequest, accessRoutes, LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { faultsOf } from "@aether/core/internal/kernel/define";
 import { pathPattern, type Route } from "@aether/core/internal/kernel/route";

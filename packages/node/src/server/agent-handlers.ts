@@ -1,10 +1,10 @@
 /** Handlers of the routes that need the agents' sessions. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { AgentLog, agentNodeRoutes, agentRoutes, type Sample } from "@aether/core/internal/agent/routes";
-import { samplesMax } from "@aether/core/internal/agent/sample-limit";
-import { agents as agentRows } from "@aether/core/internal/agent/state";
-import { Telemetry } from "@aether/core/internal/agent/telemetry";
+import { AgentLog, agentNodeRoutes, agentRoutes, type Sample } from "@aether/core/internal/cluster/agent/routes";
+import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
+import { agents as agentRows } from "@aether/core/internal/cluster/agent/state";
+import { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { reject } from "@aether/core/internal/kernel/command";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Reply } from "../sessions/questions.ts";

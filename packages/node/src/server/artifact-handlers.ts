@@ -2,10 +2,10 @@
 import { buffer } from "node:stream/consumers";
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { noArtifact } from "@aether/core/internal/artifact/find";
-import { digestPattern, partBytes } from "@aether/core/internal/artifact/names";
-import { artifactRoutes, partQuery } from "@aether/core/internal/artifact/routes";
-import { artifacts, tagsFor } from "@aether/core/internal/artifact/state";
+import { noArtifact } from "@aether/core/internal/workloads/artifact/find";
+import { digestPattern, partBytes } from "@aether/core/internal/workloads/artifact/names";
+import { artifactRoutes, partQuery } from "@aether/core/internal/workloads/artifact/routes";
+import { artifacts, tagsFor } from "@aether/core/internal/workloads/artifact/state";
 import { reject } from "@aether/core/internal/kernel/command";
 import { sendArtifact } from "../artifacts/serve.ts";
 import type { ArtifactService } from "../artifacts/service.ts";

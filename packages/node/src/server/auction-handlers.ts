@@ -1,10 +1,10 @@
 /** Handlers of the scheduler's routes: auctions that were held, those that a rebalance would hold, and the count of workloads. */
 import { logRoutes } from "@aether/core/internal/api/log-routes";
-import { auctionId } from "@aether/core/internal/auction/events";
+import { auctionId } from "@aether/core/internal/workloads/auction/events";
 import { reject } from "@aether/core/internal/kernel/command";
-import { rebalanceRoutes } from "@aether/core/internal/rebalance/routes";
-import { workloadRoutes } from "@aether/core/internal/scheduler/routes";
-import { countStates } from "@aether/core/internal/scheduler/show";
+import { rebalanceRoutes } from "@aether/core/internal/workloads/rebalance/routes";
+import { workloadRoutes } from "@aether/core/internal/workloads/scheduler/routes";
+import { countStates } from "@aether/core/internal/workloads/scheduler/show";
 import { readTurns } from "@aether/store/internal/turns";
 import { planRebalance } from "../auctions/rebalance.ts";
 import { readPoint } from "../gateway/operations.ts";

@@ -1,5 +1,5 @@
 /** Handlers of the routes of backups. */
-import { backupRoutes, repositoryRoutes } from "@aether/core/internal/backup-job/routes";
+import { backupRoutes, repositoryRoutes } from "@aether/core/internal/cluster/backup-job/routes";
 import {
   diffBackup,
   listBackups,

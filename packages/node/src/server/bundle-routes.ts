@@ -5,7 +5,7 @@ import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { reject } from "@aether/core/internal/kernel/command";
-import { bundlePartBytesMax } from "@aether/core/internal/upgrade/versions";
+import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
 import type { MemberReleases } from "../release/member-releases.ts";
 import { sendProblem } from "../http/problem.ts";
 

@@ -1,8 +1,8 @@
 /** The live figures of a deployment, which are in no row. */
-import { deploymentRoutes } from "@aether/core/internal/application/routes";
-import { noDeployment, visibleDeployment } from "@aether/core/internal/application/steering-rules";
-import { limitsOf } from "@aether/core/internal/application/verdict-rules";
-import { judge } from "@aether/core/internal/deployment/judge";
+import { deploymentRoutes } from "@aether/core/internal/delivery/application/routes";
+import { noDeployment, visibleDeployment } from "@aether/core/internal/delivery/application/steering-rules";
+import { limitsOf } from "@aether/core/internal/delivery/application/verdict-rules";
+import { judge } from "@aether/core/internal/delivery/deployment/judge";
 import { isEvidence, readStages, StageMeter } from "../deployments/stage-meter.ts";
 import { readPoint } from "../gateway/operations.ts";
 import type { AgentParts } from "./agent-handlers.ts";

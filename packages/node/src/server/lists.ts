@@ -5,7 +5,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RouteList } from "@aether/core/internal/kernel/route";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { tableName, type Stored, type World } from "@aether/core/internal/kernel/world";
-import { ownerOf, ownEvents } from "@aether/core/internal/scheduler/visibility";
+import { ownerOf, ownEvents } from "@aether/core/internal/workloads/scheduler/visibility";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore, IdRange, Listing } from "@aether/store/internal/types";
 import { entryBatches } from "../http/entry-batches.ts";

@@ -1,6 +1,6 @@
 /** Handlers of what an operator asks of one member for itself. */
 import { memberRoutes } from "@aether/core/internal/api/member-routes";
-import { clusterRoutes, type BootstrapRequest } from "@aether/core/internal/cluster-rules/routes";
+import { clusterRoutes, type BootstrapRequest } from "@aether/core/internal/cluster/cluster/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { OperationDeps } from "../gateway/operations.ts";
 import type { PeerStatus } from "../member/peer-status.ts";

@@ -1,10 +1,10 @@
 /** Handlers of the routes that issue certificates to people. No certificate leaves before its entry is committed. */
-import { AddOperator, RecordCertificate } from "@aether/core/internal/operator/commands";
-import { loginIdOf, personDays, type PersonRole } from "@aether/core/internal/operator/person";
+import { AddOperator, RecordCertificate } from "@aether/core/internal/identity/operator/commands";
+import { loginIdOf, personDays, type PersonRole } from "@aether/core/internal/identity/operator/person";
 import { createPublicKey, X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { operatorRoutes, type AddOperatorRequest, type CertificateAnswer } from "@aether/core/internal/operator/routes";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { operatorRoutes, type AddOperatorRequest, type CertificateAnswer } from "@aether/core/internal/identity/operator/routes";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { identityOf } from "../identity/guard.ts";

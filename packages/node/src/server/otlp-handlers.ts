@@ -1,6 +1,6 @@
 import { reject } from "@aether/core/internal/kernel/command";
-import { otlpRoutes } from "@aether/core/internal/metrics-export/routes";
-import { collectorOf } from "@aether/core/internal/metrics-export/state";
+import { otlpRoutes } from "@aether/core/internal/monitoring/metrics-export/routes";
+import { collectorOf } from "@aether/core/internal/monitoring/metrics-export/state";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
 import type { MetricsService } from "../metrics/service.ts";
 import { handle, type Handler } from "./handler.ts";

@@ -1,6 +1,6 @@
-import { noSuchNode } from "@aether/core/internal/fencing/decide";
-import { isSwitchable } from "@aether/core/internal/fencing/state";
-import { powerRoutes } from "@aether/core/internal/power/routes";
+import { noSuchNode } from "@aether/core/internal/fencing/levels/decide";
+import { isSwitchable } from "@aether/core/internal/fencing/levels/state";
+import { powerRoutes } from "@aether/core/internal/fencing/power/routes";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
 import { readLevels } from "../fencing/read-levels.ts";

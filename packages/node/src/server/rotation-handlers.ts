@@ -2,11 +2,11 @@
 import { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { operatorOf } from "@aether/core/internal/operator/view";
-import { StartRotation } from "@aether/core/internal/rotation/commands";
-import { rotationRoutes, type MovedAnswer } from "@aether/core/internal/rotation/routes";
-import { rotationId, runningRotation } from "@aether/core/internal/rotation/state";
-import { overlapMsDefault, secretFault, secretHint } from "@aether/core/internal/rotation/transitions";
+import { operatorOf } from "@aether/core/internal/identity/operator/view";
+import { StartRotation } from "@aether/core/internal/identity/rotation/commands";
+import { rotationRoutes, type MovedAnswer } from "@aether/core/internal/identity/rotation/routes";
+import { rotationId, runningRotation } from "@aether/core/internal/identity/rotation/state";
+import { overlapMsDefault, secretFault, secretHint } from "@aether/core/internal/identity/rotation/transitions";
 import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gateway/operations.ts";
 import { caPin } from "../identity/ca-bundle.ts";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";

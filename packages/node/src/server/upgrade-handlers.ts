@@ -1,8 +1,8 @@
 /** Handlers of the routes of upgrades. */
-import { RaiseFeatureLevel } from "@aether/core/internal/cluster/commands";
-import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/internal/upgrade/routes";
+import { RaiseFeatureLevel } from "@aether/core/internal/cluster/cluster/commands";
+import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { unannounced } from "@aether/core/internal/upgrade/decide";
+import { unannounced } from "@aether/core/internal/cluster/upgrade/decide";
 import type { Answer } from "@aether/store/internal/types";
 import { clusterRow } from "../member/rows.ts";
 import { settledLevel } from "../member/levels.ts";

@@ -1,9 +1,9 @@
 /** What instances use, asked of their agents. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { workloadRoutes } from "@aether/core/internal/scheduler/routes";
-import { instancesToMeasure, MeasuredUsage } from "@aether/core/internal/scheduler/usage";
-import { usageTopic } from "@aether/core/internal/scheduler/usage-topic";
+import { workloadRoutes } from "@aether/core/internal/workloads/scheduler/routes";
+import { instancesToMeasure, MeasuredUsage } from "@aether/core/internal/workloads/scheduler/usage";
+import { usageTopic } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { readPoint } from "../gateway/operations.ts";
 import type { AgentParts } from "./agent-handlers.ts";
 import type { WorldParts } from "./declared-handlers.ts";

@@ -1,5 +1,5 @@
-import { verdictRoutes } from "@aether/core/internal/health/routes";
-import { verdictOf, type MemberSight } from "@aether/core/internal/health/verdict";
+import { verdictRoutes } from "@aether/core/internal/monitoring/health/routes";
+import { verdictOf, type MemberSight } from "@aether/core/internal/monitoring/health/verdict";
 import type { EventStore } from "@aether/store/internal/types";
 import { handle, type Handler } from "./handler.ts";
 

@@ -1,10 +1,10 @@
 /** The first frame of a connection: who may join, who gets a session, and who only a new certificate. */
-import { agentLevelOldest } from "@aether/core/internal/agent-protocol/endpoint";
-import { successionStatement, type Frame, type Link } from "@aether/core/internal/agent-protocol/frames";
-import { timeScale } from "@aether/core/internal/agent-protocol/times";
-import { JoinAgent } from "@aether/core/internal/agent/commands";
-import type { AgentRow } from "@aether/core/internal/agent/state";
-import { currentGeneration } from "@aether/core/internal/generation/state";
+import { agentLevelOldest } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { successionStatement, type Frame, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
+import { JoinAgent } from "@aether/core/internal/cluster/agent/commands";
+import type { AgentRow } from "@aether/core/internal/cluster/agent/state";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import { secretHash } from "../agent/keys.ts";
 import { deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";

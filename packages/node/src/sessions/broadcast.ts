@@ -1,5 +1,5 @@
 /** Things that all agents get alike, beside their views. They are rendered once for each level, and no session remembers them. */
-import { currentGeneration } from "@aether/core/internal/generation/state";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Clock } from "@aether/raft/internal/types";

@@ -1,10 +1,10 @@
 /** The rules of docs/internals/agents.md, between the real agent and the real hub. Heartbeats and leases are in liveness.test.ts. */
-import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import type { MemberFrame, Succession } from "@aether/core/internal/agent-protocol/frames";
-import { successionStatement } from "@aether/core/internal/agent-protocol/frames";
-import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/agent/commands";
-import { SettleGeneration } from "@aether/core/internal/generation/commands";
-import { isSettled } from "@aether/core/internal/generation/state";
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import type { MemberFrame, Succession } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { successionStatement } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import { SettleGeneration } from "@aether/core/internal/cluster/generation/commands";
+import { isSettled } from "@aether/core/internal/cluster/generation/state";
 import { clusterId } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { jobs, PlaceJob } from "./testing/job-noun.ts";

@@ -6,12 +6,12 @@ import {
   type Frame,
   type Horizon,
   type Link,
-} from "@aether/core/internal/agent-protocol/frames";
-import { beatMs, giveWayMs, leaseMs, lostMs, relayMs } from "@aether/core/internal/agent-protocol/times";
-import { firstLost } from "@aether/core/internal/agent/horizon";
-import { agents } from "@aether/core/internal/agent/state";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { currentGeneration, generationId, generations } from "@aether/core/internal/generation/state";
+} from "@aether/core/internal/cluster/agent-protocol/frames";
+import { beatMs, giveWayMs, leaseMs, lostMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { firstLost } from "@aether/core/internal/cluster/agent/horizon";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { currentGeneration, generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
 import { Broadcast } from "./broadcast.ts";

@@ -1,10 +1,10 @@
 /** Heartbeats, contact and leases, between the real agent, hub and leader. */
-import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/internal/agent-protocol/times";
-import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/internal/agent/commands";
-import { nodeCloned } from "@aether/core/internal/agent/conditions";
-import { AgentRestored } from "@aether/core/internal/agent/events";
-import { agents } from "@aether/core/internal/agent/state";
-import { defaultProfile } from "@aether/core/internal/agent-token/profile";
+import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import { nodeCloned } from "@aether/core/internal/cluster/agent/conditions";
+import { AgentRestored } from "@aether/core/internal/cluster/agent/events";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { beforeEach, describe, expect, it } from "vitest";
 import { PlaceJob } from "./testing/job-noun.ts";
 import { joinBox, LabBox } from "./testing/lab-box.ts";

@@ -1,11 +1,11 @@
 /** The leader's side of heartbeats: it confirms them, renews leases, and turns silence into events. */
-import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/internal/agent-protocol/times";
-import { CompleteHandover, contactsMax, RecordAgentContact } from "@aether/core/internal/agent/commands";
-import { agents, isJudged, type AgentRow } from "@aether/core/internal/agent/state";
-import { isFencedOff } from "@aether/core/internal/fence/state";
+import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { CompleteHandover, contactsMax, RecordAgentContact } from "@aether/core/internal/cluster/agent/commands";
+import { agents, isJudged, type AgentRow } from "@aether/core/internal/cluster/agent/state";
+import { isFencedOff } from "@aether/core/internal/fencing/fence/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
-import type { Contact } from "@aether/core/internal/node/transitions";
+import type { Contact } from "@aether/core/internal/cluster/member/transitions";
 import type { Role } from "@aether/raft/internal/types";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
 import { graceMsMax, Outage } from "../runner/outage.ts";

@@ -1,5 +1,5 @@
 /** What a member needs in order to serve agents. The daemon, the simulator and the bench differ only in these. */
-import type { Link } from "@aether/core/internal/agent-protocol/frames";
+import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { Clock } from "@aether/raft/internal/types";

@@ -1,5 +1,5 @@
 /** Asks a member's own agents, and returns the answers that come in time. */
-import type { Frame } from "@aether/core/internal/agent-protocol/frames";
+import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { jsonFault } from "@aether/core/internal/kernel/json";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Session } from "./session.ts";

@@ -1,6 +1,6 @@
 /** Turns an agent's receipts into commands, with the agent as their actor, and no faster than the log can bear. */
-import { receiptsMax, type Frame } from "@aether/core/internal/agent-protocol/frames";
-import { LeaveAgent } from "@aether/core/internal/agent/commands";
+import { receiptsMax, type Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { LeaveAgent } from "@aether/core/internal/cluster/agent/commands";
 import { reject, type Command } from "@aether/core/internal/kernel/command";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import type { Answer } from "@aether/store/internal/types";

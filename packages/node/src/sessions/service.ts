@@ -1,9 +1,9 @@
 /** Serves agents in a daemon: the hub on its port, and the requests to other members. */
-import { agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
-import { agentRoutes } from "@aether/core/internal/agent/routes";
-import { generationId, generations } from "@aether/core/internal/generation/state";
+import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentRoutes } from "@aether/core/internal/cluster/agent/routes";
+import { generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { oidcProviders, providerId, providerOf } from "@aether/core/internal/login/provider";
+import { oidcProviders, providerId, providerOf } from "@aether/core/internal/identity/login/provider";
 import type { EventStore } from "@aether/store/internal/types";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";

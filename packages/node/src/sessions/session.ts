@@ -1,5 +1,5 @@
 /** An agent's session as its member holds it. */
-import type { Frame, Link, MemberFrame } from "@aether/core/internal/agent-protocol/frames";
+import type { Frame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { AgentCertificate } from "./ports.ts";
 
 export type Refusal = Omit<Frame<"refused">, "t">;

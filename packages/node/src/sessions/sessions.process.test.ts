@@ -1,7 +1,7 @@
 /** Agents against three real members: TLS, the CA, and the requests between members. The protocol's rules are in hub.test.ts. */
 import { X509Certificate } from "node:crypto";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { Agent } from "../agent/agent.ts";
 import { makeKey, makeToken } from "../agent/keys.ts";

@@ -2,10 +2,10 @@
 import { EventEmitter } from "node:events";
 import { beforeEach, expect, it } from "vitest";
 import type { WebSocket } from "ws";
-import type { Horizon } from "@aether/core/internal/agent-protocol/frames";
-import { RevokeAgent } from "@aether/core/internal/agent/commands";
-import { OpenEntrance } from "@aether/core/internal/entrance/commands";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { RevokeAgent } from "@aether/core/internal/cluster/agent/commands";
+import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { AgentCertificate } from "./ports.ts";
 import { Standbys } from "./standbys.ts";
 import { joinBox, type LabBox } from "./testing/lab-box.ts";

@@ -1,6 +1,6 @@
 /** Agents that get no session, as without a leader, and wait here to be asked for streams (docs/internals/streams.md). */
 import { on } from "node:events";
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { WebSocket } from "ws";
 import { keepAlive } from "../agent/streams/hop.ts";
 import { rowRefusal } from "./admission.ts";

@@ -1,8 +1,8 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { accesses } from "@aether/core/internal/access/state";
-import { opened } from "@aether/core/internal/access/testing/samples";
+import { accesses } from "@aether/core/internal/workloads/exec/state";
+import { opened } from "@aether/core/internal/workloads/exec/testing/samples";
 import { reject } from "@aether/core/internal/kernel/command";
 import { readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished, vi } from "vitest";

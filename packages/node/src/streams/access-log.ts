@@ -1,6 +1,6 @@
 /** Commits the beginning and the end of each shell, command and copy that this member serves. */
-import { CloseAccess, OpenAccess } from "@aether/core/internal/access/commands";
-import { accesses } from "@aether/core/internal/access/state";
+import { CloseAccess, OpenAccess } from "@aether/core/internal/workloads/exec/commands";
+import { accesses } from "@aether/core/internal/workloads/exec/state";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Gateway } from "../gateway/gateway.ts";

@@ -1,7 +1,7 @@
 /** Shells, commands and copies that this member has served without a leader. Each is a file until the log has it. */
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { OpenAccess } from "@aether/core/internal/access/commands";
+import type { OpenAccess } from "@aether/core/internal/workloads/exec/commands";
 import { writeDurably } from "../member/durable-file.ts";
 
 export interface LateAccess {

@@ -1,15 +1,20 @@
 /** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/streams.md). */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { locateAtRest, type AtRest } from "@aether/core/internal/access/at-rest";
-import { orderOf, recordOf } from "@aether/core/internal/access/order";
-import { accessRoutes, type AccessRequest, type LogsRequest, type StreamOrder } from "@aether/core/internal/access/routes";
-import { agents, standingOf } from "@aether/core/internal/agent/state";
+import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";
+import { orderOf, recordOf } from "@aether/core/internal/workloads/exec/order";
+import {
+  accessRoutes,
+  type AccessRequest,
+  type LogsRequest,
+  type StreamOrder,
+} from "@aether/core/internal/workloads/exec/routes";
+import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { fillPath } from "@aether/core/internal/kernel/route";
 import { sees } from "@aether/core/internal/kernel/tenancy";
-import { placements } from "@aether/core/internal/placement/state";
-import { execRefusal } from "@aether/core/internal/tenant/policy";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { execRefusal } from "@aether/core/internal/workloads/tenant/policy";
 import type { EventStore } from "@aether/store/internal/types";
 import type { WebSocket } from "ws";
 import { openHop } from "../client/open-hop.ts";

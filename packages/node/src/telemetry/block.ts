@@ -1,7 +1,7 @@
 /** The measures of all nodes for a few steps of time, in memory and as a file (docs/internals/telemetry.md). */
 import { open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
-import { keptMeasureNames } from "@aether/core/internal/telemetry/measures";
+import { keptMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";
 
 /** Codes in one step of a node. */
 export const width = keptMeasureNames.length;

@@ -1,5 +1,5 @@
 /** Gathers the samples of all agents at one member: those of its own sessions, and those that the other members have. */
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import {
   measureNames,
   measuresOf,
@@ -7,7 +7,7 @@ import {
   type NodeSample,
   type SampleFeed,
   type SampleRound,
-} from "@aether/core/internal/telemetry/measures";
+} from "@aether/core/internal/monitoring/telemetry/measures";
 import { readTurns } from "@aether/store/internal/turns";
 import type { Reply } from "../sessions/questions.ts";
 

@@ -6,8 +6,8 @@ import {
   type KeptMeasure,
   type Measures,
   type NodeSample,
-} from "@aether/core/internal/telemetry/measures";
-import type { Series } from "@aether/core/internal/telemetry/routes";
+} from "@aether/core/internal/monitoring/telemetry/measures";
+import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
 import { width, type Block } from "./block.ts";
 import { Ring, type Resolution, type RingPorts } from "./ring.ts";
 

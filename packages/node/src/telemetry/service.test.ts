@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { samples as agentEvents } from "@aether/core/internal/agent/testing/samples";
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
+import { samples as agentEvents } from "@aether/core/internal/cluster/agent/testing/samples";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";

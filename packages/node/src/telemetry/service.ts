@@ -1,10 +1,10 @@
 /** Runs the rounds of samples at a member, keeps their history, and answers for it. */
 import { join } from "node:path";
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { fillPath } from "@aether/core/internal/kernel/route";
-import { keptMeasureNames, roundMs, type SampleRound } from "@aether/core/internal/telemetry/measures";
-import { telemetryRoutes, type Series } from "@aether/core/internal/telemetry/routes";
+import { keptMeasureNames, roundMs, type SampleRound } from "@aether/core/internal/monitoring/telemetry/measures";
+import { telemetryRoutes, type Series } from "@aether/core/internal/monitoring/telemetry/routes";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerHttp } from "../member/peer-http.ts";
 import type { Log } from "../process/log.ts";

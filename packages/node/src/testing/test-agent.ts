@@ -1,8 +1,8 @@
 /** An agent in this process, over real sockets, that stores nothing. For tests and benches. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import { parseToken } from "@aether/core/internal/agent-protocol/token";
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { parseToken } from "@aether/core/internal/cluster/agent-protocol/token";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { Agent } from "../agent/agent.ts";
 import { makeDial } from "../agent/dial.ts";

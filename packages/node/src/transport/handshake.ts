@@ -2,7 +2,7 @@
  * The first message on every connection between members, both ways: who I am, whom I mean, and which incarnation of mine this
  * is. A member that hears something it does not like closes with a code that says what.
  */
-import { timeScale } from "@aether/core/internal/agent-protocol/times";
+import { timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { NodeId } from "@aether/raft/internal/types";
 

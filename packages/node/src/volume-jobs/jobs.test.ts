@@ -1,16 +1,16 @@
 /** The leader's side of jobs on volumes: the real rules and controllers, with nodes that report what the test says. */
-import { GenerationBegun, GenerationSettled } from "@aether/core/internal/generation/events";
-import { currentGeneration, generationId } from "@aether/core/internal/generation/state";
+import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
+import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { jobsOf } from "@aether/core/internal/volume-backup/review";
-import { showCatalog, showJob } from "@aether/core/internal/volume-backup/show";
-import { catalogs } from "@aether/core/internal/volume-backup/state";
-import { volumeJobGrant } from "@aether/core/internal/volume-job/grant";
-import { volumeJobs } from "@aether/core/internal/volume-job/state";
-import { volumeJobView } from "@aether/core/internal/volume-job/view";
-import { volumes } from "@aether/core/internal/volume/state";
-import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/workload-spec/backup";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { jobsOf } from "@aether/core/internal/storage/backup/review";
+import { showCatalog, showJob } from "@aether/core/internal/storage/backup/show";
+import { catalogs } from "@aether/core/internal/storage/backup/state";
+import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { volumeJobView } from "@aether/core/internal/storage/job/view";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 

@@ -1,5 +1,5 @@
 /** The agents of a run: puts boxes, hubs, operator, faults and rules together, and says what is left to settle after the faults. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { jobs } from "@aether/node/internal/sessions/testing/job-noun";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { AgentsPlan } from "../plan-agents.ts";

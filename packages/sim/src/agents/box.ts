@@ -1,6 +1,6 @@
 /** A machine with a disk, a clock and jobs, and now and then a process with the product's agent. */
-import { agentAddressOf, agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/agent-protocol/frames";
+import { agentAddressOf, agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { Agent } from "@aether/node/internal/agent/agent";
 import { isFinal } from "@aether/node/internal/agent/join";
 import { secretHash } from "@aether/node/internal/agent/keys";

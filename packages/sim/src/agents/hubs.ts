@@ -1,5 +1,5 @@
 /** The product's hub on every running member. Certificates are JSON here, and a key is its own digest. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { makeLog } from "@aether/node/internal/process/log";
 import { askMembers } from "@aether/node/internal/sessions/ask-members";
 import { Hub } from "@aether/node/internal/sessions/hub";

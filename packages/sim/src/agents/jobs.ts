@@ -1,5 +1,5 @@
 /** The jobs of one boot of a box. They outlive the agent's process, and singletons take all the time to end that the protocol allows. */
-import { stopMs } from "@aether/core/internal/agent-protocol/times";
+import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { Orders, Work } from "@aether/node/internal/agent/ports";
 import { isSingleton } from "../cluster/rules.ts";
 

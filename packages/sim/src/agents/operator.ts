@@ -1,9 +1,9 @@
 /** Hands out tokens, places jobs, drains and removes agents. Only a token is asked for again when no answer comes. */
-import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
-import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/agent/commands";
-import { agents } from "@aether/core/internal/agent/state";
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { secretHash } from "@aether/node/internal/agent/keys";
 import { jobs, PlaceJob } from "@aether/node/internal/sessions/testing/job-noun";
 import { insist } from "../cluster/newcomers.ts";

@@ -1,5 +1,5 @@
 /** What must hold between the committed log and the boxes, judged after each entry and whenever a box acts. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Stamp } from "@aether/core/internal/kernel/view";
 import type { Orders } from "@aether/node/internal/agent/ports";

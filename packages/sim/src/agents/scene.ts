@@ -1,5 +1,5 @@
 /** What the parts of a run with agents share. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { AgentsPlan } from "../plan-agents.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { isInstalled } from "../world/names.ts";

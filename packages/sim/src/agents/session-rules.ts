@@ -1,5 +1,5 @@
 /** What a member may say on one connection, judged when it sends a frame. */
-import type { AgentFrame, Frame, MemberFrame } from "@aether/core/internal/agent-protocol/frames";
+import type { AgentFrame, Frame, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { hold } from "../checks/violation.ts";
 import type { Box } from "./box.ts";
 import type { AgentRules } from "./rules.ts";

@@ -1,11 +1,11 @@
 /** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
-import { agentAddressOf, agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
-import { agents } from "@aether/core/internal/agent/state";
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { generations } from "@aether/core/internal/generation/state";
+import { agentAddressOf, agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { generations } from "@aether/core/internal/cluster/generation/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
-import { members } from "@aether/core/internal/node/state";
+import { members } from "@aether/core/internal/cluster/member/state";
 import type { View } from "@aether/node/internal/agent/ports";
 import { jobs } from "@aether/node/internal/sessions/testing/job-noun";
 

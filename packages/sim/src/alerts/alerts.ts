@@ -1,11 +1,11 @@
 /** The alerts of a run: gives each member the product's judge and notifier, and leads through the checks at the end. */
-import { agents } from "@aether/core/internal/agent/state";
-import { AcknowledgeAlerts, EndSilence, SilenceAlerts } from "@aether/core/internal/alert/commands";
-import { silences } from "@aether/core/internal/alert/state";
-import { SetAlertRule } from "@aether/core/internal/alert-rule/commands";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { AcknowledgeAlerts, EndSilence, SilenceAlerts } from "@aether/core/internal/monitoring/alert/commands";
+import { silences } from "@aether/core/internal/monitoring/alert/state";
+import { SetAlertRule } from "@aether/core/internal/monitoring/alert-rule/commands";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { SetReceiver } from "@aether/core/internal/receiver/commands";
-import type { Notification } from "@aether/core/internal/receiver/text";
+import { SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
+import type { Notification } from "@aether/core/internal/monitoring/receiver/text";
 import type { Outcome } from "@aether/node/internal/alerts/courier";
 import { judgeControllers } from "@aether/node/internal/alerts/judge-controllers";
 import { notifierController } from "@aether/node/internal/alerts/notifier";

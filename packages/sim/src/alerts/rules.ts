@@ -1,8 +1,8 @@
 /** What must hold of alerts and of the messages about them. It reads events, samples and messages, and nothing of the judge. */
-import { agents } from "@aether/core/internal/agent/state";
-import { alerts } from "@aether/core/internal/alert/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import type { Notification } from "@aether/core/internal/receiver/text";
+import type { Notification } from "@aether/core/internal/monitoring/receiver/text";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import type { Telemetry } from "./telemetry.ts";

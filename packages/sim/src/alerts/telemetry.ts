@@ -1,12 +1,12 @@
 /** The nodes' CPU use, drawn round by round and given to each member that runs. After the faults it stays as it is. */
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import {
   measureNames,
   roundMs,
   type Measures,
   type SampleFeed,
   type SampleRound,
-} from "@aether/core/internal/telemetry/measures";
+} from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Scene } from "../agents/scene.ts";
 import type { Process } from "../world/world.ts";
 

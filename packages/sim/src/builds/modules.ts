@@ -2,7 +2,7 @@
  * The product's code that a simulated process consists of. A release's fixture holds the same parts under that release's names:
  * after a change here, map them in build.ts.
  */
-export { featureLevel } from "@aether/core/internal/cluster/feature-level";
+export { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 export { registry } from "@aether/core/internal/registry";
 export { startControllers } from "@aether/node/internal/controllers/list";
 export { roundMs, runRound } from "@aether/node/internal/controllers/peer-rounds";

@@ -10,7 +10,7 @@ import {
 } from "@aether/node/internal/client/stream-client";
 import type { ClientTlsOptions } from "@aether/node/internal/identity/tls";
 import type { Command, Reason } from "@aether/core/internal/kernel/command";
-import type { SettingRow } from "@aether/core/internal/setting/state";
+import type { SettingRow } from "@aether/core/internal/cluster/setting/state";
 import { absent, type KeyCall, type KeyState } from "../checks/key-model.ts";
 import type { Stream } from "../world/stream.ts";
 import type { RecordedOperation } from "./evidence.ts";

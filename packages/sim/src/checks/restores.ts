@@ -3,15 +3,15 @@
  * staged changes nothing that is wanted; what is applied is what was planned, of the very rows that it was planned of; and
  * then the world is the one that was backed up, byte for byte, outside of what others wrote meanwhile and what the plan had said that it keeps.
  */
-import type { Chosen } from "@aether/core/internal/backup/plan";
-import { filesOf, observedFolder, parseThing } from "@aether/core/internal/backup/thing-files";
+import type { Chosen } from "@aether/core/internal/cluster/backup-format/plan";
+import { filesOf, observedFolder, parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
-import { partOf, type RestorationRow } from "@aether/core/internal/restoration/state";
+import { partOf, type RestorationRow } from "@aether/core/internal/cluster/restoration/state";
 import type { Index } from "@aether/raft/internal/types";
 import { hold } from "./violation.ts";
 

@@ -1,6 +1,6 @@
 /** The product's controllers of backups, with repositories on simulated disks, mirrored over the simulated network, and a modelled remote. */
 import type { Command } from "@aether/core/internal/kernel/command";
-import { joinedMembers } from "@aether/core/internal/node/state";
+import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { BackupController } from "@aether/node/internal/backup/controller";
 import type { MirrorSource } from "@aether/node/internal/backup/mirror";
 import type { BackupPort } from "@aether/node/internal/backup/passes";

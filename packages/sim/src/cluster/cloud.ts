@@ -3,7 +3,7 @@
  * A node joins only from a machine that the leader has enrolled. Every change of a machine is checked against the committed log.
  */
 import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/internal/contract/provider";
-import { AdoptInstance } from "@aether/core/internal/instance/commands";
+import { AdoptInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { secretHash } from "@aether/node/internal/agent/keys";
 import { CloudSwitch, type CloudSwitchParts } from "@aether/node/internal/fencing/cloud-switch";

@@ -1,10 +1,10 @@
 /** What the controllers must have achieved once the faults have ended. The time allowed is less than that between two sweeps. */
-import { backupsOf } from "@aether/core/internal/backup-job/state";
-import { instances } from "@aether/core/internal/instance/state";
-import { quorumWithout } from "@aether/core/internal/node/quorum";
-import { allMembers, members } from "@aether/core/internal/node/state";
-import { SetSetting } from "@aether/core/internal/setting/commands";
-import { settings } from "@aether/core/internal/setting/state";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { quorumWithout } from "@aether/core/internal/cluster/member/quorum";
+import { allMembers, members } from "@aether/core/internal/cluster/member/state";
+import { SetSetting } from "@aether/core/internal/cluster/setting/commands";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "./cluster.ts";
 import { insist } from "./newcomers.ts";

@@ -1,5 +1,5 @@
 /** Starts the daemon's list of controllers on a simulated node. */
-import { instances } from "@aether/core/internal/instance/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { OpenSwitch } from "@aether/node/internal/fencing/power-switch";
 import type { LeaderDutiesOptions } from "@aether/node/internal/controllers/leader-duties";
 import { makeRefusalLedger, type RefusalLedger } from "@aether/node/internal/gateway/refusals";

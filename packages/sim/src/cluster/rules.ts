@@ -1,9 +1,9 @@
-import { agents } from "@aether/core/internal/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { reject } from "@aether/core/internal/kernel/command";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makeRegistry, type Registry } from "@aether/core/internal/kernel/registry";
 import { registry } from "@aether/core/internal/registry";
-import type { SettingRow } from "@aether/core/internal/setting/state";
+import type { SettingRow } from "@aether/core/internal/cluster/setting/state";
 import { job, jobs, PlaceJob } from "@aether/node/internal/sessions/testing/job-noun";
 import type { Stream } from "../world/stream.ts";
 

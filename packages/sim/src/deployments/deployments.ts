@@ -1,10 +1,10 @@
 /** The deployments of a run: gives each box the product's entrance, puts operator and rules together, and leads through the checks at the end. */
-import { RemoveService } from "@aether/core/internal/application/commands";
-import { services } from "@aether/core/internal/application/state";
-import { PromoteDeployment, ResumeDeployment, RollBackDeployment } from "@aether/core/internal/deployment/commands";
-import { deployments, deploymentsOf } from "@aether/core/internal/deployment/state";
-import { routings } from "@aether/core/internal/routing/state";
-import { trafficTopic } from "@aether/core/internal/routing/traffic";
+import { RemoveService } from "@aether/core/internal/delivery/application/commands";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { PromoteDeployment, ResumeDeployment, RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
+import { deployments, deploymentsOf } from "@aether/core/internal/delivery/deployment/state";
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import { trafficTopic } from "@aether/core/internal/delivery/routing/traffic";
 import { Entrance } from "@aether/node/internal/agent/entrance/entrance";
 import type { EntrancePorts } from "@aether/node/internal/agent/entrance/ports";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";

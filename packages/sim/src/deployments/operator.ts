@@ -1,15 +1,20 @@
 /** Releases, steers and scales one application until the faults end. */
-import { DeployApplication, RemoveService, RevertService, ScaleService } from "@aether/core/internal/application/commands";
-import { rolloutOf } from "@aether/core/internal/blueprint/strategies";
-import * as steering from "@aether/core/internal/deployment/commands";
-import { deploymentsOf } from "@aether/core/internal/deployment/state";
-import { OpenEntrance } from "@aether/core/internal/entrance/commands";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import {
+  DeployApplication,
+  RemoveService,
+  RevertService,
+  ScaleService,
+} from "@aether/core/internal/delivery/application/commands";
+import { rolloutOf } from "@aether/core/internal/delivery/blueprint/strategies";
+import * as steering from "@aether/core/internal/delivery/deployment/commands";
+import { deploymentsOf } from "@aether/core/internal/delivery/deployment/state";
+import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { MovePlacement } from "@aether/core/internal/placement/commands";
-import type { DeclaredService } from "@aether/core/internal/release/release";
-import { Strategy } from "@aether/core/internal/release/rollout";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { MovePlacement } from "@aether/core/internal/workloads/placement/commands";
+import type { DeclaredService } from "@aether/core/internal/delivery/release/release";
+import { Strategy } from "@aether/core/internal/delivery/release/rollout";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Scene } from "../agents/scene.ts";
 import { placed, wanted } from "../workloads/rows.ts";
 import type { Stream } from "../world/stream.ts";

@@ -1,7 +1,7 @@
 /** A proxy for the product's `Entrance`: slow to take a table, with connections that linger, and visitors that follow its weights. */
-import type { Routing } from "@aether/core/internal/routing/spec";
-import { noTraffic, type SideReading } from "@aether/core/internal/routing/traffic";
-import { workloads } from "@aether/core/internal/workload/state";
+import type { Routing } from "@aether/core/internal/delivery/routing/spec";
+import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/internal/agent/entrance/ports";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";

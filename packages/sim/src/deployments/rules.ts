@@ -1,12 +1,12 @@
 /** What must hold of routings and deployments after each entry, judged by what the proxies really do. */
-import { agents } from "@aether/core/internal/agent/state";
-import type { DeploymentEvent } from "@aether/core/internal/deployment/events";
-import { deployments } from "@aether/core/internal/deployment/state";
-import { liveEntrances } from "@aether/core/internal/entrance/state";
-import type { PlacementEvent } from "@aether/core/internal/placement/events";
-import { placements } from "@aether/core/internal/placement/state";
-import type { RoutingEvent } from "@aether/core/internal/routing/events";
-import { routings } from "@aether/core/internal/routing/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { DeploymentEvent } from "@aether/core/internal/delivery/deployment/events";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
+import type { PlacementEvent } from "@aether/core/internal/workloads/placement/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import type { RoutingEvent } from "@aether/core/internal/delivery/routing/events";
+import { routings } from "@aether/core/internal/delivery/routing/state";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import { hasProof } from "../workloads/rows.ts";

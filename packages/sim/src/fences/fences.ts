@@ -1,6 +1,6 @@
 /** The fences of a run: puts switches, faults, operator and rules together, and leads through the checks at the end. */
-import type { FenceEvent } from "@aether/core/internal/fence/events";
-import { fences } from "@aether/core/internal/fence/state";
+import type { FenceEvent } from "@aether/core/internal/fencing/fence/events";
+import { fences } from "@aether/core/internal/fencing/fence/state";
 import { Scene } from "../agents/scene.ts";
 import type { FencesPlan } from "../plan-fences.ts";
 import { machineOf, type Machine } from "../workloads/machine.ts";

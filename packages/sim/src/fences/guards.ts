@@ -1,13 +1,13 @@
 /** The guards of docs/internals/fences.md, written a second time as scans of the committed rows. */
-import { agents, type AgentRow } from "@aether/core/internal/agent/state";
-import type { Hold } from "@aether/core/internal/fence/events";
-import { fences } from "@aether/core/internal/fence/state";
-import { fencings } from "@aether/core/internal/fencing/state";
-import { currentGeneration } from "@aether/core/internal/generation/state";
+import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state";
+import type { Hold } from "@aether/core/internal/fencing/fence/events";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { fencings } from "@aether/core/internal/fencing/levels/state";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { members } from "@aether/core/internal/node/state";
-import { templateOf } from "@aether/core/internal/placement/decide";
-import { defaultPool, pools } from "@aether/core/internal/pool/state";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { templateOf } from "@aether/core/internal/workloads/placement/decide";
+import { defaultPool, pools } from "@aether/core/internal/workloads/pool/state";
 import { hasProof, placed, wanted } from "../workloads/rows.ts";
 import { isInstalled } from "../world/names.ts";
 

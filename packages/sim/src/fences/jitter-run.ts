@@ -1,6 +1,6 @@
 /** Runs in which no box fails, so that every fence is a false one. The model is stated in docs/internals/simulator.md. */
-import { drift } from "@aether/core/internal/agent-protocol/times";
-import { defaultPool } from "@aether/core/internal/pool/state";
+import { drift } from "@aether/core/internal/cluster/agent-protocol/times";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { defaultDriverOptions } from "@aether/raft/internal/driver/default-options";
 import type { JitterPlan } from "../plan-agents.ts";
 import { drawPlan, faultKinds, type Plan } from "../plan.ts";

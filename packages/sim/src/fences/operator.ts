@@ -1,10 +1,10 @@
 /** Declares levels, and fences, cancels, locks and confirms by hand. All that it declares and states is true. */
-import { agents } from "@aether/core/internal/agent/state";
-import { CancelFence, ConfirmFence, RequestFence } from "@aether/core/internal/fence/commands";
-import { fences } from "@aether/core/internal/fence/state";
-import { LockFencing, SetFenceLevels, UnlockFencing } from "@aether/core/internal/fencing/commands";
-import type { Level } from "@aether/core/internal/fencing/levels";
-import { fencings } from "@aether/core/internal/fencing/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { CancelFence, ConfirmFence, RequestFence } from "@aether/core/internal/fencing/fence/commands";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { LockFencing, SetFenceLevels, UnlockFencing } from "@aether/core/internal/fencing/levels/commands";
+import type { Level } from "@aether/core/internal/fencing/levels/levels";
+import { fencings } from "@aether/core/internal/fencing/levels/state";
 import type { Scene } from "../agents/scene.ts";
 import type { FencesPlan } from "../plan-fences.ts";
 import { machineOf, type Machine } from "../workloads/machine.ts";

@@ -1,8 +1,8 @@
 /** What must hold of fences: each event is judged against the machines, and each order to a switch against the log. */
-import { stopMs } from "@aether/core/internal/agent-protocol/times";
-import { agents } from "@aether/core/internal/agent/state";
-import type { FenceEvent } from "@aether/core/internal/fence/events";
-import { fences } from "@aether/core/internal/fence/state";
+import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { FenceEvent } from "@aether/core/internal/fencing/fence/events";
+import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import { machineOf, type Machine } from "../workloads/machine.ts";

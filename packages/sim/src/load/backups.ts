@@ -2,7 +2,7 @@
  * Members write backups, each into a repository on its own disk, while all else goes on; now and then one dies of it. In the end every
  * commit that a disk was told to hold is there, is whole, and says what was wanted at its moment, byte for byte.
  */
-import { BackupFault, pathOf } from "@aether/core/internal/backup/thing-files";
+import { BackupFault, pathOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";

@@ -3,7 +3,7 @@
  * A write keeps its request id through all tries, whichever member it is tried at.
  */
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { SettingRow } from "@aether/core/internal/setting/state";
+import type { SettingRow } from "@aether/core/internal/cluster/setting/state";
 import type { Answer } from "@aether/store/internal/types";
 import { hold } from "../checks/violation.ts";
 import { absent, type KeyCall, type KeyResult, type KeyState } from "../checks/key-model.ts";

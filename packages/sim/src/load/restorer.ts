@@ -2,8 +2,8 @@
  * Somebody who keeps backups and restores them, with the product's own runner over the simulated network: the state of a moment, read
  * where a quorum confirms it, and brought back some time later, as a whole or in part, while others write.
  */
-import { chosenBy, type Chosen } from "@aether/core/internal/backup/plan";
-import { parseThing } from "@aether/core/internal/backup/thing-files";
+import { chosenBy, type Chosen } from "@aether/core/internal/cluster/backup-format/plan";
+import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
 import { RestoreRunner, type Restored, type Submitted } from "@aether/node/internal/backup/restore-runner";

@@ -1,7 +1,7 @@
 /** A computer with two disks and the image on a stick. It runs the fake installer, or the product's agent. */
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
-import type { MachineInventory } from "@aether/core/internal/hardware/inventory";
-import type { Plan } from "@aether/core/internal/install-protocol/objects";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
+import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
 import { secretHash } from "@aether/node/internal/agent/keys";
 import { runInstaller, type FakeBox } from "@aether/node/internal/installs/testing/fake-installer";
 import { bootFakeSystem } from "@aether/node/internal/installs/testing/fake-system";

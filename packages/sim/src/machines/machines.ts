@@ -1,11 +1,11 @@
 /** The machines of a run: puts computers, faults, operator and rules together, and leads through the checks at the end. */
-import type { MachineInventory } from "@aether/core/internal/hardware/inventory";
-import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
-import { FailMachine, ForgetMachine, RetireMachine } from "@aether/core/internal/machine/commands";
-import type { MachineEvent } from "@aether/core/internal/machine/events";
-import type { MachineShown } from "@aether/core/internal/machine/shapes";
-import { showMachine } from "@aether/core/internal/machine/show";
-import { machines } from "@aether/core/internal/machine/state";
+import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
+import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
+import { FailMachine, ForgetMachine, RetireMachine } from "@aether/core/internal/metal/machine/commands";
+import type { MachineEvent } from "@aether/core/internal/metal/machine/events";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { showMachine } from "@aether/core/internal/metal/machine/show";
+import { machines } from "@aether/core/internal/metal/machine/state";
 import type { Hubs } from "../agents/hubs.ts";
 import { Scene } from "../agents/scene.ts";
 import type { Cluster } from "../cluster/cluster.ts";

@@ -1,21 +1,21 @@
 /** The people of a run with machines: one who declares the fleet and gives orders at random, and one who does what the cluster asks for. */
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { DrainAgent, UndrainAgent } from "@aether/core/internal/agent/commands";
-import { TagArtifact } from "@aether/core/internal/artifact/commands";
-import { artifacts } from "@aether/core/internal/artifact/state";
-import { enrollmentRules } from "@aether/core/internal/declared/state";
-import { ApplyFleet } from "@aether/core/internal/fleet-file/commands";
-import { planFleet } from "@aether/core/internal/fleet-file/plan";
-import { fleetIn } from "@aether/core/internal/fleet-file/testing/files";
-import { CreateImageToken } from "@aether/core/internal/image-token/commands";
-import { imageTokens } from "@aether/core/internal/image-token/state";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { DrainAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import { TagArtifact } from "@aether/core/internal/workloads/artifact/commands";
+import { artifacts } from "@aether/core/internal/workloads/artifact/state";
+import { enrollmentRules } from "@aether/core/internal/metal/objects/state";
+import { ApplyFleet } from "@aether/core/internal/metal/fleet-file/commands";
+import { planFleet } from "@aether/core/internal/metal/fleet-file/plan";
+import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
+import { CreateImageToken } from "@aether/core/internal/metal/image-token/commands";
+import { imageTokens } from "@aether/core/internal/metal/image-token/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import * as verbs from "@aether/core/internal/machine/commands";
-import { slotsSetting } from "@aether/core/internal/machine/limits";
-import type { MachineShown } from "@aether/core/internal/machine/shapes";
-import { machines } from "@aether/core/internal/machine/state";
-import { SetSetting } from "@aether/core/internal/setting/commands";
-import { settings } from "@aether/core/internal/setting/state";
+import * as verbs from "@aether/core/internal/metal/machine/commands";
+import { slotsSetting } from "@aether/core/internal/metal/machine/limits";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { machines } from "@aether/core/internal/metal/machine/state";
+import { SetSetting } from "@aether/core/internal/cluster/setting/commands";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import { secretHash } from "@aether/node/internal/agent/keys";
 import type { Computer, Lab } from "./computer.ts";
 

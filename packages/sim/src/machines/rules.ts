@@ -1,9 +1,9 @@
 /** What must hold of machines. It follows the log and the computers, and uses none of the product's rules. */
 import { hash } from "node:crypto";
-import type { AgentEvent } from "@aether/core/internal/agent/events";
-import type { Plan } from "@aether/core/internal/install-protocol/objects";
+import type { AgentEvent } from "@aether/core/internal/cluster/agent/events";
+import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { EventContext } from "@aether/core/internal/kernel/event";
-import type { MachineEvent } from "@aether/core/internal/machine/events";
+import type { MachineEvent } from "@aether/core/internal/metal/machine/events";
 import { hold } from "../checks/violation.ts";
 import type { MachinesPlan } from "../plan-machines.ts";
 import type { Computer } from "./computer.ts";

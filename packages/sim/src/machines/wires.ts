@@ -1,6 +1,6 @@
 /** The ways from a computer to the members: an installer's calls to the product's desk, and an agent's session with its hub. */
-import type { Link } from "@aether/core/internal/agent-protocol/frames";
-import { pollMs } from "@aether/core/internal/install-protocol/calls";
+import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { pollMs } from "@aether/core/internal/metal/install-protocol/calls";
 import type { DialEvents } from "@aether/node/internal/agent/ports";
 import type { Call } from "@aether/node/internal/install-client/client";
 import { InstallDesk } from "@aether/node/internal/installs/desk";

@@ -1,5 +1,5 @@
 /** The outages of a run: gives each box ports, names and secrets, and puts faults and rules together. */
-import { probeTopic, type Probe, type ProbeAnswer } from "@aether/core/internal/service/probe";
+import { probeTopic, type Probe, type ProbeAnswer } from "@aether/core/internal/delivery/discovery/probe";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import { Scene } from "../agents/scene.ts";
 import type { Deployments } from "../deployments/deployments.ts";

@@ -1,8 +1,8 @@
 /** What must go on whatever the members do. It looks at programs, proxies and names, and never at who leads or who has a lease. */
-import { agents } from "@aether/core/internal/agent/state";
-import type { EntranceView } from "@aether/core/internal/entrance/settings";
-import type { Routing } from "@aether/core/internal/routing/spec";
-import { endpoints } from "@aether/core/internal/service/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { EntranceView } from "@aether/core/internal/delivery/ingress/settings";
+import type { Routing } from "@aether/core/internal/delivery/routing/spec";
+import { endpoints } from "@aether/core/internal/delivery/discovery/state";
 import { thingsOf } from "@aether/node/internal/agent/entrance/things";
 import type { Orders } from "@aether/node/internal/agent/ports";
 import { placementsOf } from "@aether/node/internal/agent/work/view";

@@ -1,8 +1,8 @@
 /** The members' side of secrets: one that an operator changes now and then, and a model of the service that gives it to agents. */
 import { secretGrants } from "@aether/core/internal/secret-grants";
-import { SetSecret } from "@aether/core/internal/secret/commands";
-import type { FetchedSecret } from "@aether/core/internal/secret/names";
-import { sealedAt } from "@aether/core/internal/secret/state";
+import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { seal, unseal, type SealingKey } from "@aether/node/internal/secrets/seal";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";

@@ -1,5 +1,5 @@
 /** What a box has beside supervisor and entrance: an address, ports with the product's holds, and the product's names and secrets. */
-import type { FetchedSecret } from "@aether/core/internal/secret/names";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { AgentFolder } from "@aether/node/internal/agent/folder";
 import type { AgentDisk } from "@aether/node/internal/agent/host";
 import { Directory, type Changes } from "@aether/node/internal/agent/names/directory";

@@ -1,10 +1,10 @@
 /** A recovery from one disk, judged by the record of the run that wrote it. */
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { NodeRow } from "@aether/core/internal/node/state";
+import type { NodeRow } from "@aether/core/internal/cluster/member/state";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
 import { type Entry, type EntryId, Kind, type LogView, type Membership } from "@aether/raft/internal/types";

@@ -1,5 +1,5 @@
 /** The greeting on each new connection: written by one side's build, parsed and judged by the other's, in both directions. */
-import type { ClusterRow } from "@aether/core/internal/cluster/state";
+import type { ClusterRow } from "@aether/core/internal/cluster/cluster/state";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { addressOf, clusterId } from "../world/names.ts";

@@ -1,6 +1,6 @@
 /** A model of one boot's deadman and watchdog. Both act as late as the proof of the lease allows, on the box's clock. */
-import { stopMs } from "@aether/core/internal/agent-protocol/times";
-import type { Report } from "@aether/core/internal/agent/events";
+import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import type { Report } from "@aether/core/internal/cluster/agent/events";
 import type { Box } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";

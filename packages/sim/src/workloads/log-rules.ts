@@ -1,11 +1,11 @@
 /** What must hold of workloads in the committed log, judged after each entry. */
 import { hash } from "node:crypto";
-import type { AuctionEvent, AuctionWon, Bid } from "@aether/core/internal/auction/events";
-import type { PlacementEvent, PlacementStopOrdered } from "@aether/core/internal/placement/events";
-import { placements } from "@aether/core/internal/placement/state";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
-import type { WorkloadEvent, WorkloadRunDue } from "@aether/core/internal/workload/events";
-import { workloads, type WorkloadRow } from "@aether/core/internal/workload/state";
+import type { AuctionEvent, AuctionWon, Bid } from "@aether/core/internal/workloads/auction/events";
+import type { PlacementEvent, PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { WorkloadEvent, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
+import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import {

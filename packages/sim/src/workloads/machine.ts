@@ -1,7 +1,7 @@
 /** What a box has for workloads: records and volumes on its disk, programs, and the product's supervisor in each process of its agent. */
-import { agents } from "@aether/core/internal/agent/state";
-import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/internal/bid/protocol";
-import { answerOf } from "@aether/core/internal/bid/score";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
+import { answerOf } from "@aether/core/internal/workloads/bid/score";
 import type { World } from "@aether/core/internal/kernel/world";
 import { reservedIn } from "@aether/node/internal/agent/bid/offer";
 import { Uncovered } from "@aether/node/internal/agent/runtime/guard";

@@ -1,19 +1,19 @@
 /** Declares, changes, moves and removes workloads until the faults end. */
-import { ShutDownAgent } from "@aether/core/internal/agent/commands";
-import { agents } from "@aether/core/internal/agent/state";
+import { ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { MovePlacement } from "@aether/core/internal/placement/commands";
-import { SetPool } from "@aether/core/internal/pool/commands";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import { SetTenant } from "@aether/core/internal/tenant/commands";
-import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { MovePlacement } from "@aether/core/internal/workloads/placement/commands";
+import { SetPool } from "@aether/core/internal/workloads/pool/commands";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { SetTenant } from "@aether/core/internal/workloads/tenant/commands";
+import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import {
   DeclareWorkload,
   RemoveWorkload,
   RestartWorkload,
   StartWorkload,
   StopWorkload,
-} from "@aether/core/internal/workload/commands";
+} from "@aether/core/internal/workloads/workload/commands";
 import type { Scene } from "../agents/scene.ts";
 import { insist } from "../cluster/newcomers.ts";
 import type { WorkloadsPlan } from "../plan-workloads.ts";

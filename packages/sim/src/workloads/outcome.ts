@@ -1,12 +1,12 @@
 /** What is still wrong after the faults, in words. Each list must become empty. */
-import { agents } from "@aether/core/internal/agent/state";
-import { auctions } from "@aether/core/internal/auction/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements } from "@aether/core/internal/placement/state";
-import { defaultPool, pools } from "@aether/core/internal/pool/state";
-import { volumes } from "@aether/core/internal/volume/state";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
-import { workloads, type WorkloadRow } from "@aether/core/internal/workload/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { defaultPool, pools } from "@aether/core/internal/workloads/pool/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
 import { isInstalled } from "../world/names.ts";
 import type { Machine } from "./machine.ts";
 import { downOf, idsOf, isWithinQuota, mayOverlap, memoryOf, placed, serves, slotsOf, takesWork, type Placed } from "./rows.ts";

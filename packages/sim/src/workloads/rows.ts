@@ -1,11 +1,11 @@
 /** What the checks read: scans of the committed rows, without the scheduler's indexes, sums and predicates. */
-import { agents } from "@aether/core/internal/agent/state";
-import { fences } from "@aether/core/internal/fence/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { placements, type PlacementRow } from "@aether/core/internal/placement/state";
-import { tenants } from "@aether/core/internal/tenant/state";
-import { volumes } from "@aether/core/internal/volume/state";
-import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import { placements, type PlacementRow } from "@aether/core/internal/workloads/placement/state";
+import { tenants } from "@aether/core/internal/workloads/tenant/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 
 export type Placed = PlacementRow & { readonly id: string };
 

@@ -1,7 +1,7 @@
 /** The workloads and nodes of a run. Memory is the only scarce resource, so the checks need no formula to tell what fits. */
-import type { Offer } from "@aether/core/internal/bid/protocol";
-import type { Template, WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
-import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import type { Offer } from "@aether/core/internal/workloads/bid/protocol";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Stream } from "../world/stream.ts";
 
 export const tenant = "shop";

@@ -1,6 +1,6 @@
 /** The workloads of a run: puts machines, operator, rules and the faults of auctions together, and leads through the checks at the end. */
-import { StopWorkload } from "@aether/core/internal/workload/commands";
-import { workloads } from "@aether/core/internal/workload/state";
+import { StopWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import { reboot } from "../agents/faults.ts";
 import { Scene } from "../agents/scene.ts";

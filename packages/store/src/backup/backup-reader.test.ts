@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { manifestText } from "@aether/core/internal/backup/manifest";
-import { BackupFault, pathOf, type WantedThing } from "@aether/core/internal/backup/thing-files";
+import { manifestText } from "@aether/core/internal/cluster/backup-format/manifest";
+import { BackupFault, pathOf, type WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";

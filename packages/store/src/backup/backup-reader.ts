@@ -1,13 +1,13 @@
 /** Reads the commits of a backup's repository: what there is, what a commit holds, what it changed. Writes nothing. */
-import { manifestPath, type Manifest } from "@aether/core/internal/backup/manifest";
-import { upcastWanted } from "@aether/core/internal/backup/codec-version";
+import { manifestPath, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { upcastWanted } from "@aether/core/internal/cluster/backup-format/codec-version";
 import {
   BackupFault,
   observedFolder,
   parseObserved,
   parseThing,
   type WantedThing,
-} from "@aether/core/internal/backup/thing-files";
+} from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { Folders } from "../git/folders.ts";

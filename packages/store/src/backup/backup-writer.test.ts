@@ -1,4 +1,4 @@
-import { pathOf } from "@aether/core/internal/backup/thing-files";
+import { pathOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { afterEach, describe, expect, it } from "vitest";
 import { BackedUp, fsck } from "./testing/backed-up.ts";

@@ -6,7 +6,7 @@
  * for the same cause, is the same commit whoever writes it.
  */
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { eventLoop } from "../timing.ts";
 import type { FolderTree } from "../folder-tree.ts";
 import { Folders } from "../git/folders.ts";

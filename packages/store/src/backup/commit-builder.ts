@@ -1,6 +1,6 @@
 /** One commit in the making: things are put where their files belong, and what that changes becomes objects of one pack. */
-import { factsPath, factsText, isFactsPath } from "@aether/core/internal/backup/fact-files";
-import { manifestFormat, manifestPath, manifestText, type Manifest } from "@aether/core/internal/backup/manifest";
+import { factsPath, factsText, isFactsPath } from "@aether/core/internal/cluster/backup-format/fact-files";
+import { manifestFormat, manifestPath, manifestText, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import {
   BackupFault,
   observedFolder,
@@ -8,7 +8,7 @@ import {
   parseThing,
   pathOf,
   wantedFile,
-} from "@aether/core/internal/backup/thing-files";
+} from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { Stored } from "@aether/core/internal/kernel/world";

@@ -1,6 +1,6 @@
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, readyCluster, type RulesBench } from "@aether/core/internal/testing/rules-bench";
-import { wantedFile } from "@aether/core/internal/backup/thing-files";
+import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { describe, expect, it } from "vitest";
 import { blobOf, oidOf } from "../git/object.ts";

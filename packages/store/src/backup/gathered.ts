@@ -2,7 +2,7 @@
  * What has changed since the newest commit: the things that the store says have, as long as they are not too many and nobody has replaced
  * rows or repository as a whole. Then all of both are to be compared.
  */
-import { wantedFile } from "@aether/core/internal/backup/thing-files";
+import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { EventStore } from "../types.ts";
 import { blobOf, oidOf, type Oid } from "../git/object.ts";

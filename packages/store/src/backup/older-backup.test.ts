@@ -1,7 +1,7 @@
 /** Backups that were written long ago, by versions that knew other forms. */
 import { join } from "node:path";
-import { planRestore } from "@aether/core/internal/backup/plan";
-import { BackupFault, type WantedThing } from "@aether/core/internal/backup/thing-files";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { BackupFault, type WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { BackupCodec, Noun } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { makeRegistry, type Registry } from "@aether/core/internal/kernel/registry";

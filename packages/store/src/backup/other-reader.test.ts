@@ -1,6 +1,6 @@
 /** A backup as another implementation of git reads it, that nobody here wrote and that is not git's own. */
 import fs from "node:fs";
-import { pathOf } from "@aether/core/internal/backup/thing-files";
+import { pathOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import git from "isomorphic-git";
 import { afterEach, describe, expect, it } from "vitest";
 import { BackedUp } from "./testing/backed-up.ts";

@@ -1,8 +1,8 @@
-import { noReservation } from "@aether/core/internal/bid/protocol";
+import { noReservation } from "@aether/core/internal/workloads/bid/protocol";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import { PlacementAbandoned, PlacementForgotten, PlacementMade } from "@aether/core/internal/placement/events";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { WorkloadDeclared, WorkloadRunDue, WorkloadRunEnded } from "@aether/core/internal/workload/events";
+import { PlacementAbandoned, PlacementForgotten, PlacementMade } from "@aether/core/internal/workloads/placement/events";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { WorkloadDeclared, WorkloadRunDue, WorkloadRunEnded } from "@aether/core/internal/workloads/workload/events";
 import { Kind } from "@aether/raft/internal/types";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { encodeEntry } from "../events/entry-codec.ts";

@@ -1,6 +1,6 @@
 /** Parts of a commit that both the writer and the reader of backups look at. */
-import { manifestPath, parseManifest, type Manifest } from "@aether/core/internal/backup/manifest";
-import { BackupFault, observedFolder } from "@aether/core/internal/backup/thing-files";
+import { manifestPath, parseManifest, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { BackupFault, observedFolder } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { entriesOf, oidOf, treeOf, type Oid, type TreeEntry } from "../git/object.ts";
 import type { Repository } from "../git/repository.ts";
 

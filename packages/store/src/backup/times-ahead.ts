@@ -1,6 +1,6 @@
 /** Which entries carry times that ran ahead of the clock: of such a time nobody can say what had been written by then. */
-import { theCluster } from "@aether/core/internal/cluster/state";
-import { aheadLeastMs } from "@aether/core/internal/cluster/times-ahead";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
 import type { EventStore } from "../types.ts";
 import { indexAt } from "./world-at.ts";
 

@@ -1,6 +1,6 @@
 /** What writing and reading a backup's repository gives. */
-import type { Manifest } from "@aether/core/internal/backup/manifest";
-import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import type { Oid } from "../git/object.ts";
 

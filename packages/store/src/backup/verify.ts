@@ -1,14 +1,14 @@
 /** Whether a commit is what Aether wrote: every object by its hash, every file by its form, the manifest by what is there. */
-import { manifestPath, parseManifest, type Manifest } from "@aether/core/internal/backup/manifest";
-import { upcastWanted } from "@aether/core/internal/backup/codec-version";
-import { isFactsPath } from "@aether/core/internal/backup/fact-files";
+import { manifestPath, parseManifest, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { upcastWanted } from "@aether/core/internal/cluster/backup-format/codec-version";
+import { isFactsPath } from "@aether/core/internal/cluster/backup-format/fact-files";
 import {
   BackupFault,
   observedFolder,
   parseObserved,
   parseThing,
   type WantedThing,
-} from "@aether/core/internal/backup/thing-files";
+} from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { entriesOf, ObjectDamaged, type GitObject, type Oid, type TreeEntry } from "../git/object.ts";

@@ -1,6 +1,6 @@
-import { filesOf } from "@aether/core/internal/backup/thing-files";
+import { filesOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { defineEvent } from "@aether/core/internal/kernel/define";
 import { defineNoun } from "@aether/core/internal/kernel/noun";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";

@@ -2,9 +2,9 @@
  * The world as it was at any log position that can still be had: the rows of the newest backup at or before it, and after them the log's entries;
  * or the log alone, while it is held from its first entry on.
  */
-import { manifestPath, type Manifest } from "@aether/core/internal/backup/manifest";
-import { BackupFault } from "@aether/core/internal/backup/thing-files";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { manifestPath, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
 import { entriesOf, ObjectDamaged, type Oid } from "../git/object.ts";

@@ -5,7 +5,7 @@
  * for each other. A decision that appends nothing (a refusal by the rules, or "already so") is an observation of that
  * same state: it is answered only when what it was based on has committed and a quorum has confirmed this leader.
  */
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { isRejection, reject } from "@aether/core/internal/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
 import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/internal/kernel/event";

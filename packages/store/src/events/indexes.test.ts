@@ -5,7 +5,7 @@ import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
-import { PlannedWorld } from "@aether/core/internal/restoration/planned-world";
+import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";

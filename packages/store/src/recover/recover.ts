@@ -3,13 +3,13 @@
  * member of a new cluster: the log keeps every entry that it held, committed or not, and goes on after them. The rules and their
  * reasons: docs/internals/recovery.md.
  */
-import { decideRecover, freshMember } from "@aether/core/internal/cluster-rules/recover";
+import { decideRecover, freshMember } from "@aether/core/internal/cluster/cluster/recover";
 import { isRejection } from "@aether/core/internal/kernel/command";
-import { theCluster } from "@aether/core/internal/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
-import { allMembers } from "@aether/core/internal/node/state";
+import { allMembers } from "@aether/core/internal/cluster/member/state";
 import { logSlice } from "@aether/raft/internal/core/slice";
 import { invariant } from "@aether/raft/internal/errors";
 import {

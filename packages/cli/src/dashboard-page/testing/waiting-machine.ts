@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
+import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import { makeToken } from "@aether/node/internal/agent/keys";
 import { bootFakeInstaller } from "@aether/node/internal/installs/testing/fake-installer";
 import { workerClass } from "@aether/node/internal/installs/testing/worker-fleet";

@@ -1,6 +1,6 @@
 /** What happens to each service of the trial. A story throws when the cluster does not do what the manual says. */
 import assert from "node:assert/strict";
-import type { Strategy } from "@aether/core/internal/release/rollout";
+import type { Strategy } from "@aether/core/internal/delivery/release/rollout";
 import type { Written } from "../../context/api.ts";
 import { deathsOf, killInstance, type Kill } from "./kills.ts";
 import type { Load, Pace } from "./load.ts";

@@ -4,7 +4,7 @@ import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
-import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { ProxyFolder } from "@aether/node/internal/agent/entrance/proxy-folder";
 import { isAlive, parseProcess, signalGroup } from "@aether/node/internal/agent/runtime/processes";
 import { endWorkIn } from "@aether/node/internal/configuration/agent-folder";

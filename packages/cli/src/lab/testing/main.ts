@@ -1,7 +1,7 @@
 /** `npm run lab [-- --machines N]`: the whole tutorial on bonded cards with a tagged VLAN, and where the time of an installation goes. */
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
-import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { humanDuration, renderTable } from "../../shell/table.ts";
 import { waitFor } from "../../shell/wait.ts";
 import { labObstacle, Tutorial } from "./tutorial.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { HistoryAnswer } from "../../context/api.ts";
 import { cacheFolder } from "../../image/cache.ts";
 import { imageNeeds } from "../../image/generic-image.ts";

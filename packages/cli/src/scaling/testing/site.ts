@@ -4,7 +4,7 @@ import { Agent, get } from "node:http";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ScalingShown } from "@aether/core/internal/scaling/routes";
+import type { ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { Operator, type Ended } from "../../testing/operator.ts";
 

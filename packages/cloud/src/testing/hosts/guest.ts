@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { systemClock } from "../../http/clock.ts";
 import { pollUntil } from "../../contract/polling.ts";
 import { labCache } from "./debian-root.ts";

@@ -1,6 +1,6 @@
 /** The lab's network as shell scripts: one switch, the operator's computer and the machines on it, and no route out. */
 import { join } from "node:path";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 
 export interface LabMachine {
   /** NAME.lab resolves to it everywhere in the lab. */

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { lastWords, startProgram, type Program } from "../../hosts/program.ts";
 import { debianRoot } from "./debian-root.ts";
 import { addressOf, networkScript, type LabMachine } from "./lab-network.ts";

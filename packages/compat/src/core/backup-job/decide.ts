@@ -1,7 +1,7 @@
-import * as current from "@aether/core/internal/backup-job/decide";
+import * as current from "@aether/core/internal/cluster/backup-job/decide";
 import { withOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/backup-job/decide";
+export * from "@aether/core/internal/cluster/backup-job/decide";
 export const decideDrill = withOwnWorld(current.decideDrill);
 export const decideFail = withOwnWorld(current.decideFail);
 export const decidePushFailed = withOwnWorld(current.decidePushFailed);

@@ -1,5 +1,5 @@
-import * as current from "@aether/core/internal/cluster-rules/decide";
+import * as current from "@aether/core/internal/cluster/cluster/decide";
 import { commandsWithOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/cluster/commands";
+export * from "@aether/core/internal/cluster/cluster/commands";
 export const clusterCommands = commandsWithOwnWorld(current.clusterRules);

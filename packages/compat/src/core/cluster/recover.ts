@@ -1,6 +1,6 @@
-import * as current from "@aether/core/internal/cluster-rules/recover";
+import * as current from "@aether/core/internal/cluster/cluster/recover";
 import { withOwnWorld } from "../parameters.ts";
 
-export type { Recovering } from "@aether/core/internal/cluster-rules/recover";
+export type { Recovering } from "@aether/core/internal/cluster/cluster/recover";
 export const decideRecover = withOwnWorld(current.decideRecover);
 export const freshMember = withOwnWorld(current.freshMember);

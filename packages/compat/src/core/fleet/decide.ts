@@ -1,6 +1,6 @@
 /** The rules of instance conditions, giving events under their former types. */
 import type { Decision } from "@aether/core/internal/kernel/command";
-import * as current from "@aether/core/internal/instance-condition/decide";
+import * as current from "@aether/core/internal/cluster/cloud-instance-condition/decide";
 import { withOwnWorld } from "../parameters.ts";
 
 const giving =

@@ -4,10 +4,10 @@ import {
   conditionFields,
   TargetsReconciled,
   TargetsWanted,
-} from "@aether/core/internal/instance-condition/events";
+} from "@aether/core/internal/cluster/cloud-instance-condition/events";
 import { defineEvent } from "@aether/core/internal/kernel/define";
 
-export { type Area, areas, reconciled, targetsWanted } from "@aether/core/internal/instance-condition/events";
+export { type Area, areas, reconciled, targetsWanted } from "@aether/core/internal/cluster/cloud-instance-condition/events";
 export { ConditionArea as FleetArea, conditionFields as troubled, TargetsReconciled, TargetsWanted };
 
 export const FleetTroubled = defineEvent({ type: "FleetTroubled", v: 1, level: 1, fields: conditionFields });

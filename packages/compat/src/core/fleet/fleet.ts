@@ -1,1 +1,1 @@
-export { instanceCondition as fleet } from "@aether/core/internal/instance-condition/instance-condition";
+export { instanceCondition as fleet } from "@aether/core/internal/cluster/cloud-instance-condition/instance-condition";

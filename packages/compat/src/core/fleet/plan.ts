@@ -1,6 +1,6 @@
-import * as current from "@aether/core/internal/fleet/plan";
+import * as current from "@aether/core/internal/maintenance/provisioning/plan";
 import { withOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/fleet/plan";
-export type { Observation as Sight } from "@aether/core/internal/fleet/plan";
+export * from "@aether/core/internal/maintenance/provisioning/plan";
+export type { Observation as Sight } from "@aether/core/internal/maintenance/provisioning/plan";
 export const planFleet = withOwnWorld(current.planFleet);

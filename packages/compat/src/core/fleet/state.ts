@@ -1,5 +1,5 @@
 /** The noun's `evolve` also takes events under their former types. */
-import * as current from "@aether/core/internal/instance-condition/state";
+import * as current from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { withAnyEvent, withOwnWorld } from "../parameters.ts";
 import { fleet } from "./fleet.ts";
 
@@ -8,6 +8,6 @@ export type {
   Target,
   Targets,
   InstanceCondition as Trouble,
-} from "@aether/core/internal/instance-condition/state";
+} from "@aether/core/internal/cluster/cloud-instance-condition/state";
 export const evolveFleet = withAnyEvent(fleet.evolve as typeof current.evolveConditions);
 export const fleetOf = withOwnWorld(current.conditionsOf);

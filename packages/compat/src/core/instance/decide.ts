@@ -1,7 +1,7 @@
-import * as current from "@aether/core/internal/instance/decide";
+import * as current from "@aether/core/internal/cluster/cloud-instance/decide";
 import { withOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/instance/decide";
+export * from "@aether/core/internal/cluster/cloud-instance/decide";
 export const decideAdopt = withOwnWorld(current.decideAdopt);
 export const decideGone = withOwnWorld(current.decideGone);
 export const decideRecord = withOwnWorld(current.decideRecord);

@@ -1,6 +1,6 @@
-import * as current from "@aether/core/internal/instance/state";
+import * as current from "@aether/core/internal/cluster/cloud-instance/state";
 import { withAnyEvent } from "../parameters.ts";
 
-export * from "@aether/core/internal/instance/state";
-export { failedAttemptsMax as fruitlessMax } from "@aether/core/internal/instance/state";
+export * from "@aether/core/internal/cluster/cloud-instance/state";
+export { failedAttemptsMax as fruitlessMax } from "@aether/core/internal/cluster/cloud-instance/state";
 export const evolveInstance = withAnyEvent(current.evolveInstance);

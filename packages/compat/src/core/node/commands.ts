@@ -1,5 +1,5 @@
-import * as current from "@aether/core/internal/node/decide";
+import * as current from "@aether/core/internal/cluster/member/decide";
 import { commandsWithOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/node/commands";
+export * from "@aether/core/internal/cluster/member/commands";
 export const nodeCommands = commandsWithOwnWorld(current.nodeRules);

@@ -1,5 +1,5 @@
-import * as current from "@aether/core/internal/node/controller";
+import * as current from "@aether/core/internal/cluster/member/controller";
 import { withOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/node/controller";
+export * from "@aether/core/internal/cluster/member/controller";
 export const reconcile = withOwnWorld(current.reconcile);

@@ -1,7 +1,7 @@
-import * as current from "@aether/core/internal/node/decide";
+import * as current from "@aether/core/internal/cluster/member/decide";
 import { withOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/node/decide";
+export * from "@aether/core/internal/cluster/member/decide";
 export const atRisk = withOwnWorld(current.atRisk);
 export const decideAdmit = withOwnWorld(current.decideAdmit);
 export const decideCompleteDrain = withOwnWorld(current.decideCompleteDrain);

@@ -1,5 +1,5 @@
-import * as current from "@aether/core/internal/node/restore";
+import * as current from "@aether/core/internal/cluster/member/restore";
 import { withOwnWorld } from "../parameters.ts";
 
-export * from "@aether/core/internal/node/restore";
+export * from "@aether/core/internal/cluster/member/restore";
 export const checkNodes = withOwnWorld(current.checkNodes);

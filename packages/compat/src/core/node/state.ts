@@ -1,5 +1,5 @@
-import * as current from "@aether/core/internal/node/state";
+import * as current from "@aether/core/internal/cluster/member/state";
 import { withAnyEvent } from "../parameters.ts";
 
-export * from "@aether/core/internal/node/state";
+export * from "@aether/core/internal/cluster/member/state";
 export const evolveNode = withAnyEvent(current.evolveNode);

@@ -1,7 +1,7 @@
-import * as current from "@aether/core/internal/operator/state";
+import * as current from "@aether/core/internal/identity/operator/state";
 import { withAnyEvent } from "../parameters.ts";
 
-export * from "@aether/core/internal/operator/state";
+export * from "@aether/core/internal/identity/operator/state";
 export {
   type PersonRole,
   addLine,
@@ -10,5 +10,5 @@ export {
   isPersonRole,
   personDays,
   personRoles,
-} from "@aether/core/internal/operator/person";
+} from "@aether/core/internal/identity/operator/person";
 export const evolveOperator = withAnyEvent(current.evolveOperator);

@@ -1,5 +1,5 @@
-import * as current from "@aether/core/internal/setting/state";
+import * as current from "@aether/core/internal/cluster/setting/state";
 import { withAnyEvent } from "../parameters.ts";
 
-export * from "@aether/core/internal/setting/state";
+export * from "@aether/core/internal/cluster/setting/state";
 export const evolveSetting = withAnyEvent(current.evolveSetting);

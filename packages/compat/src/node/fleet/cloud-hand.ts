@@ -1,6 +1,6 @@
 /** `connectCloud`, with a `FleetHand` on the connection. */
-import { ResolveInstanceCondition } from "@aether/core/internal/instance-condition/commands";
-import { conditionsOf } from "@aether/core/internal/instance-condition/state";
+import { ResolveInstanceCondition } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
+import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { asWorld } from "../../core/parameters.ts";
 import { connectCloud } from "@aether/node/internal/fleet/connect";
 import { FleetHand, type HandParts } from "./hand.ts";

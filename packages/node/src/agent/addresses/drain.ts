@@ -4,7 +4,7 @@
  */
 import { readFile, readlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AddressRow } from "@aether/core/internal/service/address";
+import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
 import type { Directory } from "../names/directory.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import type { Task } from "../runtime/runtime.ts";

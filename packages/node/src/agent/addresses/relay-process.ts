@@ -1,5 +1,5 @@
 /** The relay as the agent sees it: a process in a session of its own, which outlives the agent and is started again when it dies. */
-import type { SideReading } from "@aether/core/internal/routing/traffic";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { exchange } from "../entrance/control-socket.ts";
 import { waitUntil, type ProxyFolder } from "../entrance/proxy-folder.ts";
 import { controlSocket, tableFile, trafficSocket, type RelayTable } from "./table.ts";

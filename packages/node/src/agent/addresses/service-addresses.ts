@@ -1,8 +1,8 @@
 /** The lasting addresses of the services that a node's tasks use: docs/internals/names.md. Its code is loaded with the first such task. */
 import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
-import type { SideReading } from "@aether/core/internal/routing/traffic";
-import type { AddressRow } from "@aether/core/internal/service/address";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
 import { InstanceChecks, type CheckPorts } from "../entrance/instance-checks.ts";
 import type { ProxyFolder } from "../entrance/proxy-folder.ts";
 import { addressesFile, type AgentFolder } from "../folder.ts";

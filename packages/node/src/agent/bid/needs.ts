@@ -1,8 +1,8 @@
 /** Checks the needs of docs/internals/workloads.md, and remembers the answers that are slow to get. */
 import { stat } from "node:fs/promises";
-import { fetchNeed } from "@aether/core/internal/secret/names";
-import { portKey } from "@aether/core/internal/workload-spec/needs";
-import { parseStorageKey } from "@aether/core/internal/workload-spec/storage";
+import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
+import { portKey } from "@aether/core/internal/workloads/spec/needs";
+import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentClock } from "../ports.ts";
 import { lackOfPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";

@@ -1,8 +1,8 @@
 /** From readings to the inputs of the formula. `ours` is what workloads use within their reservations, which the ledger counts already. */
 import type { StatsFs } from "node:fs";
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
-import { noReservation, plus, type Offer, type Reservation, type Supply } from "@aether/core/internal/bid/protocol";
-import { takesRoomOn } from "@aether/core/internal/volume/order";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
+import { noReservation, plus, type Offer, type Reservation, type Supply } from "@aether/core/internal/workloads/bid/protocol";
+import { takesRoomOn } from "@aether/core/internal/storage/volume/order";
 import type { View } from "../ports.ts";
 import { cpuUse, type CpuTicks } from "../telemetry/proc.ts";
 import { decimal, numberOr, unknown } from "../telemetry/reading.ts";

@@ -1,7 +1,7 @@
 import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { afterAll, describe, expect, it } from "vitest";
 import { assignmentOf } from "../runtime/testing/task.ts";
 import { Risks } from "./risks.ts";

@@ -1,8 +1,8 @@
 /** What a node could run, and refuses unless an operator has accepted the risk with a label: docs/internals/tenancy.md. */
 import { realpath, stat } from "node:fs/promises";
-import type { BidRequest } from "@aether/core/internal/bid/protocol";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import { needsOf } from "@aether/core/internal/workload-spec/needs";
+import type { BidRequest } from "@aether/core/internal/workloads/bid/protocol";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import { needsOf } from "@aether/core/internal/workloads/spec/needs";
 import { lackOfFilter } from "../names/tenant-filter.ts";
 import { accountOf, lackOfSwitch } from "../runtime/account.ts";
 import { tenantUids } from "../runtime/confinement.ts";

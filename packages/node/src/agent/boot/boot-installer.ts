@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { machineFilePath } from "@aether/core/internal/install-protocol/calls";
+import { machineFilePath } from "@aether/core/internal/metal/install-protocol/calls";
 import { findDisks } from "../hardware/disks.ts";
 import { pinOf } from "../keys.ts";
 import type { AgentIdentity } from "../ports.ts";

@@ -1,7 +1,7 @@
 /** What the installer leaves for the agent, on the EFI system partition and in the system: docs/internals/installer.md. */
 import { mkdir, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { MachineFile } from "@aether/core/internal/install-protocol/calls";
+import type { MachineFile } from "@aether/core/internal/metal/install-protocol/calls";
 
 /** What {@link espFiles}.settings holds: the cluster as the agent last knew it. */
 export interface InstallerAccess {

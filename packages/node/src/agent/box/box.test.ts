@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
+import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import type { Orders } from "../ports.ts";
 import { boxControl, ownFacts, ownsBox, type BoxControl } from "./box-control.ts";
 import { MachineReporter } from "./machine-reporter.ts";

@@ -1,9 +1,9 @@
 /** The agent's side of its machine: it says which system runs on which hardware, and boots the installer when it is told to. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { machineFilePath, type MachineFile } from "@aether/core/internal/install-protocol/calls";
-import type { MachineInventory } from "@aether/core/internal/hardware/inventory";
-import type { MachineReport, MachineView } from "@aether/core/internal/install-protocol/installed";
+import { machineFilePath, type MachineFile } from "@aether/core/internal/metal/install-protocol/calls";
+import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
+import type { MachineReport, MachineView } from "@aether/core/internal/metal/install-protocol/installed";
 import type { Orders } from "../ports.ts";
 import { reasonOf } from "../work/record.ts";
 import type { BoxControl } from "./box-control.ts";

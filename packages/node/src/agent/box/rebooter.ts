@@ -1,6 +1,6 @@
 /** The agent's side of `aether reboot start` (docs/internals/reboots.md). */
-import type { RebootReport } from "@aether/core/internal/reboot/commands";
-import type { RebootView } from "@aether/core/internal/reboot/view";
+import type { RebootReport } from "@aether/core/internal/maintenance/reboot/commands";
+import type { RebootView } from "@aether/core/internal/maintenance/reboot/view";
 import type { Orders } from "../ports.ts";
 import { reasonOf } from "../work/record.ts";
 import type { BoxControl } from "./box-control.ts";

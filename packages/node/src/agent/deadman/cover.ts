@@ -1,5 +1,5 @@
 /** A cover tells the deadman how to end one run, so that it needs nothing of the data disk. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { pidFile } from "../runtime/container/podman.ts";
 import type { Whereabouts } from "../runtime/guard.ts";
 import { runPath } from "../runtime/launcher.ts";

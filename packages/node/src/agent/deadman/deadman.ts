@@ -1,8 +1,8 @@
 /** The agent's side of the deadman: it passes leases on, and keeps one running while there are singletons. See docs/internals/leases.md. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { Report } from "@aether/core/internal/agent/events";
-import { needsLease } from "@aether/core/internal/workload-spec/lease";
+import type { Report } from "@aether/core/internal/cluster/agent/events";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import type { AgentPorts } from "../ports.ts";
 import { Uncovered, type GuardOf } from "../runtime/guard.ts";
 import { endedWithoutLease, type Launcher } from "../runtime/launcher.ts";

@@ -1,6 +1,6 @@
 /** The shell scripts of the deadman. Their files and rules are in docs/internals/leases.md. */
-import { killAfterMs, stopMs } from "@aether/core/internal/agent-protocol/times";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { uncoveredLine } from "../runtime/guard.ts";
 import { livesFunction } from "../runtime/processes.ts";
 

@@ -1,6 +1,6 @@
 /** Fetches the certificates that a view names, beside the routings: a change of those never waits for a secret. */
 import { isDeepStrictEqual } from "node:util";
-import type { CertificateView } from "@aether/core/internal/certificate/view";
+import type { CertificateView } from "@aether/core/internal/delivery/certificate/view";
 import type { View } from "../ports.ts";
 import { reasonOf } from "../work/record.ts";
 import type { EntrancePorts, ProxyTable } from "./ports.ts";

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { leaseMs, stopMs } from "@aether/core/internal/agent-protocol/times";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import { leaseMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { Entrance } from "./entrance.ts";
 import type { ProxyProcess } from "./ports.ts";
 import { routingOf } from "./testing/instance.ts";

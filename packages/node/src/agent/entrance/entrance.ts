@@ -1,10 +1,10 @@
 /** Makes the node's proxy follow its view, and says what it has done. The rules are in docs/internals/routing.md. */
 import { isDeepStrictEqual } from "node:util";
-import { killAfterMs } from "@aether/core/internal/agent-protocol/times";
-import type { EntranceReport, EntranceView } from "@aether/core/internal/entrance/settings";
-import { defaultDrain, drainingMax } from "@aether/core/internal/routing/plan";
-import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/routing/spec";
-import type { SideReading } from "@aether/core/internal/routing/traffic";
+import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";
+import { defaultDrain, drainingMax } from "@aether/core/internal/delivery/routing/plan";
+import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { Orders, View, Work } from "../ports.ts";
 import { reasonOf } from "../work/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";

@@ -1,5 +1,5 @@
 /** A proxy on a real machine: HAProxy or the built-in one, under a guard that ends it at the time that it was last given. */
-import type { EntranceSettings, ProxyKind } from "@aether/core/internal/entrance/settings";
+import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
 import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
 import { obstacleAt } from "./free-port.ts";

@@ -1,6 +1,6 @@
 /** Without a leader nobody takes a failing instance out. So an entrance checks those of its routings, and a node those of its lasting addresses. */
-import { planOf } from "@aether/core/internal/routing/plan";
-import type { Instance, InstanceCheck, Routing, RoutingView, SharedCheck } from "@aether/core/internal/routing/spec";
+import { planOf } from "@aether/core/internal/delivery/routing/plan";
+import type { Instance, InstanceCheck, Routing, RoutingView, SharedCheck } from "@aether/core/internal/delivery/routing/spec";
 import { reasonOf } from "../work/record.ts";
 import { proxyTimesMs } from "./own-paths.ts";
 import type { EntrancePorts } from "./ports.ts";

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { proxyKinds } from "@aether/core/internal/entrance/settings";
+import { proxyKinds } from "@aether/core/internal/delivery/ingress/settings";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
 import { freePort, routingOf, sideOf } from "./testing/instance.ts";
 import { Rig } from "./testing/rig.ts";

@@ -1,5 +1,5 @@
 /** What a proxy answers by itself. */
-import { defaultLimits, headerLinesMax, type Limits } from "@aether/core/internal/entrance/limits";
+import { defaultLimits, headerLinesMax, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 
 /** For load balancers. */
 export const healthPath = "/.well-known/aether/entrance";

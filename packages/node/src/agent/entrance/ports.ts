@@ -1,7 +1,7 @@
 /** What an entrance needs of its machine. HAProxy, the built-in proxy and the simulator's fake differ only in these. */
-import type { EntranceSettings, ProxyKind } from "@aether/core/internal/entrance/settings";
-import type { InstanceCheck, Routing } from "@aether/core/internal/routing/spec";
-import type { SideReading } from "@aether/core/internal/routing/traffic";
+import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
+import type { InstanceCheck, Routing } from "@aether/core/internal/delivery/routing/spec";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AgentPorts } from "../ports.ts";
 
 /** All that a proxy must know. A built-in proxy outlives upgrades, so fields may only be added. */

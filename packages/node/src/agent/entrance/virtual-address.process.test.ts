@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { runTool } from "../runtime/tool.ts";
 import { healthPath } from "./own-paths.ts";
 

@@ -1,7 +1,7 @@
 /** Runs keepalived beside the proxy, so that one of the entrances whose proxy runs holds the virtual address (VRRP 3, RFC 5798). */
 import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
-import type { VirtualAddress } from "@aether/core/internal/entrance/settings";
+import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/settings";
 import { livesFunction, sendSignal } from "../runtime/processes.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 

@@ -1,5 +1,5 @@
 /** Adds the entrance to a node's work. Its code is loaded when the node first is one. */
-import { decodeText } from "@aether/core/internal/text/decode-text";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { certificatesFile } from "../folder.ts";
 import type { NodeWorkOptions } from "../node-work.ts";
 import { reasonOf } from "../work/record.ts";

@@ -1,9 +1,9 @@
 /** The Ethernet cards of a machine, from sysfs. */
 import type { networkInterfaces } from "node:os";
 import { basename, join } from "node:path";
-import { realMac } from "@aether/core/internal/hardware/identity";
-import { inventoryLimits } from "@aether/core/internal/hardware/facts";
-import type { Nic } from "@aether/core/internal/hardware/inventory";
+import { realMac } from "@aether/core/internal/metal/hardware/identity";
+import { inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
+import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
 import { factAt, namesIn, pciAddressIn, targetOf } from "./sysfs.ts";
 
 export type Interfaces = ReturnType<typeof networkInterfaces>;

@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { crc32 } from "node:zlib";
-import { MachineInventory } from "@aether/core/internal/hardware/inventory";
+import { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,8 +1,8 @@
 /** A machine's inventory, from sysfs and procfs. It only reads. Serial numbers and what the disks hold are readable for root alone. */
 import { machine, networkInterfaces } from "node:os";
-import { identityOf } from "@aether/core/internal/hardware/identity";
-import { factText, inventoryLimits } from "@aether/core/internal/hardware/facts";
-import type { MachineInventory } from "@aether/core/internal/hardware/inventory";
+import { identityOf } from "@aether/core/internal/metal/hardware/identity";
+import { factText, inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
+import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
 import { findCards, type Interfaces } from "./cards.ts";
 import { findDisks } from "./disks.ts";
 import { bytesAt, factAt, targetOf } from "./sysfs.ts";

@@ -1,7 +1,7 @@
 /** Files of sysfs and procfs. One that is missing or cannot be read is empty, as for hardware that does not tell. */
 import { readdirSync, readFileSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { factText } from "@aether/core/internal/hardware/facts";
+import { factText } from "@aether/core/internal/metal/hardware/facts";
 
 function orElse<T>(fallback: T, read: () => T): T {
   try {

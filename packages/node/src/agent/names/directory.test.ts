@@ -1,4 +1,4 @@
-import type { EndpointRow } from "@aether/core/internal/service/endpoint";
+import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { describe, expect, it } from "vitest";
 import { Directory } from "./directory.ts";
 import { types } from "./wire.ts";

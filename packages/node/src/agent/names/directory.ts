@@ -1,8 +1,14 @@
 /** The services that a node knows: those that members have broadcast, less its own instances that it has seen fail since. */
-import type { Frame } from "@aether/core/internal/agent-protocol/frames";
-import type { PlacementReport } from "@aether/core/internal/placement/report";
-import type { AddressRow } from "@aether/core/internal/service/address";
-import { bySlot, endpointOf, isVisibleTo, type Endpoint, type EndpointRow } from "@aether/core/internal/service/endpoint";
+import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
+import {
+  bySlot,
+  endpointOf,
+  isVisibleTo,
+  type Endpoint,
+  type EndpointRow,
+} from "@aether/core/internal/delivery/discovery/endpoint";
 import { Zone } from "./zone.ts";
 
 export type Changes = Omit<Frame<"broadcast">, "t">;

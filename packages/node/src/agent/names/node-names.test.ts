@@ -1,4 +1,4 @@
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import type { AgentFolder } from "../folder.ts";
 import type { Task } from "../runtime/runtime.ts";

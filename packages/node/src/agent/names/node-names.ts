@@ -2,9 +2,9 @@
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { SideReading } from "@aether/core/internal/routing/traffic";
-import { serviceOfWorkload } from "@aether/core/internal/service/naming";
-import { addressVariables, serviceVariables } from "@aether/core/internal/service/variables";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
+import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
 import type { ServiceAddresses } from "../addresses/service-addresses.ts";
 import type { CheckPorts } from "../entrance/instance-checks.ts";
 import { addressesFile } from "../folder.ts";

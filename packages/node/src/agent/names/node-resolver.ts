@@ -4,7 +4,7 @@ import { mkdirSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";
 import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/internal/kernel/address";
-import { unprivilegedDnsPort } from "@aether/core/internal/workload-spec/needs";
+import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { remount, strictMountLines } from "../runtime/resolver-mounts.ts";

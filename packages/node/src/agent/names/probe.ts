@@ -1,7 +1,7 @@
 /** An agent as the leader's witness: does an instance on a silent node still accept connections? */
 import { connect, isIP } from "node:net";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { connectMs, probeTargetsMax, type Probe, type ProbeAnswer } from "@aether/core/internal/service/probe";
+import { connectMs, probeTargetsMax, type Probe, type ProbeAnswer } from "@aether/core/internal/delivery/discovery/probe";
 
 /** Other errors, such as a lack of descriptors or of any route, speak of this node. */
 const deadCodes = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ETIMEDOUT"]);

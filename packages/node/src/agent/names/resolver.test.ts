@@ -4,7 +4,7 @@ import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import { connect } from "node:net";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { endpointOf, type EndpointRow } from "@aether/core/internal/service/endpoint";
+import { endpointOf, type EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { dig, digShort, hasDig } from "../../names/testing/servers.ts";

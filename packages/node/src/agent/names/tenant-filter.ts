@@ -3,7 +3,7 @@
  * one table, which stays until the next boot: it refuses every such address to tenants' groups, and each agent lists what is theirs.
  */
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { unprivilegedDnsPort } from "@aether/core/internal/workload-spec/needs";
+import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import { isConfined, tenantUids } from "../runtime/confinement.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { obstacleOf, runTool } from "../runtime/tool.ts";

@@ -1,6 +1,6 @@
 /** The records of the cluster's domain, for the endpoints of one moment. */
-import { isVisibleTo, type Endpoint } from "@aether/core/internal/service/endpoint";
-import { clusterDomain, instanceName, poolName, portLabels, serviceName } from "@aether/core/internal/service/naming";
+import { isVisibleTo, type Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
+import { clusterDomain, instanceName, poolName, portLabels, serviceName } from "@aether/core/internal/delivery/discovery/naming";
 import { addressData, nameBytes, questionName, recordBytes, srvData, types, words } from "./wire.ts";
 
 /** Also of negative answers. */

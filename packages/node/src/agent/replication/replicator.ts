@@ -1,9 +1,9 @@
 /** Plays this node's part for each replicated volume of its view: primary, replica, or neither any more. One step at a time for a volume. */
 import { isDeepStrictEqual } from "node:util";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
-import type { HolderReport } from "@aether/core/internal/volume/commands";
-import type { CopyOrder, Holders, VolumeOrder } from "@aether/core/internal/volume/order";
-import type { Storage } from "@aether/core/internal/workload-spec/storage";
+import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
+import type { CopyOrder, Holders, VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";
 import { DataNotes } from "../runtime/disks/data-notes.ts";

@@ -5,10 +5,10 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Horizon } from "@aether/core/internal/agent-protocol/frames";
+import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { dynamicPorts, portKey } from "@aether/core/internal/workload-spec/needs";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { dynamicPorts, portKey } from "@aether/core/internal/workloads/spec/needs";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { Task } from "../runtime/runtime.ts";
 import type { PortHolds, PortUser } from "./port-holds.ts";
 

@@ -1,4 +1,4 @@
-import { variable } from "@aether/core/internal/service/variables";
+import { variable } from "@aether/core/internal/delivery/discovery/variables";
 import { volumePathOf } from "../runtime/account.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
 

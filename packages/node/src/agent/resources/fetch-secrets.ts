@@ -1,7 +1,7 @@
 /** Asks members for secrets (docs/internals/secrets.md). */
 import { on } from "node:events";
 import type { Epoch } from "@aether/core/internal/kernel/view";
-import { agentSecretsPath, fetchedMax, type FetchedSecret } from "@aether/core/internal/secret/names";
+import { agentSecretsPath, fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { dialStream, makeDial } from "../dial.ts";
 import type { AgentIdentity } from "../ports.ts";
 

@@ -1,9 +1,9 @@
 import { randomInt } from "node:crypto";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import type { Horizon } from "@aether/core/internal/agent-protocol/frames";
-import { beatMs } from "@aether/core/internal/agent-protocol/times";
-import { dynamicPorts } from "@aether/core/internal/workload-spec/needs";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { dynamicPorts } from "@aether/core/internal/workloads/spec/needs";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { PortClaims } from "./addresses.ts";
 import { PortHolds, settleMs, type PortUser } from "./port-holds.ts";
 

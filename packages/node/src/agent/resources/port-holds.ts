@@ -2,8 +2,8 @@
  * Ports that workloads have given up, and that a silent node may still send their traffic to. No stranger gets them
  * (docs/internals/routing.md, "Held ports").
  */
-import type { Horizon } from "@aether/core/internal/agent-protocol/frames";
-import { leaseMs } from "@aether/core/internal/agent-protocol/times";
+import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { leaseMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { heldPortsFile, type AgentFolder } from "../folder.ts";
 import type { AgentClock, AgentPorts } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";

@@ -1,9 +1,9 @@
 /** What tasks get of a real node: the port `resources` of the supervisor. */
 import { chmod, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { Storage } from "@aether/core/internal/workload-spec/storage";
-import { artifactsOf } from "@aether/core/internal/workload-spec/artifacts";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import type { NodeNames } from "../names/node-names.ts";
 import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";

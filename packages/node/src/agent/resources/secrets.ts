@@ -3,9 +3,9 @@ import { isUtf8 } from "node:buffer";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseSecretReference, replaceReferences, type SecretReference } from "@aether/core/internal/config/references";
-import { purposeOf } from "@aether/core/internal/secret/names";
-import { decodeText } from "@aether/core/internal/text/decode-text";
-import { inTenant, referenceText, secretPieces } from "@aether/core/internal/workload-spec/secrets";
+import { purposeOf } from "@aether/core/internal/workloads/secret/names";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { inTenant, referenceText, secretPieces } from "@aether/core/internal/workloads/spec/secrets";
 
 /** The text of a node's file. Throws when there is none. */
 export type ReadSecret = (path: string) => string;

@@ -1,7 +1,7 @@
 /** Where a task's secrets come from: the node's file, else a member, else the copy of what it had last (docs/internals/secrets.md). */
 import { isDeepStrictEqual } from "node:util";
 import type { SecretReference } from "@aether/core/internal/config/references";
-import { referencesIn, referencesOf, referenceText, startTextsOf } from "@aether/core/internal/workload-spec/secrets";
+import { referencesIn, referencesOf, referenceText, startTextsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";

@@ -4,8 +4,8 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symli
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { orderOf } from "@aether/core/internal/access/order";
-import type { CopyRequest } from "@aether/core/internal/access/routes";
+import { orderOf } from "@aether/core/internal/workloads/exec/order";
+import type { CopyRequest } from "@aether/core/internal/workloads/exec/routes";
 import { afterAll, expect, it } from "vitest";
 import { folderDriver, volumeFolder } from "../runtime/disks/folder.ts";
 import { emptyView } from "../view.ts";

@@ -1,7 +1,7 @@
 /** Runs the script of a copy in a volume whose instance does not run (docs/internals/streams.md#copies-at-rest). */
 import { stat } from "node:fs/promises";
-import type { VolumeAccess } from "@aether/core/internal/access/routes";
-import type { VolumeOrder } from "@aether/core/internal/volume/order";
+import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { accountOf } from "../runtime/account.ts";
 import { isTenantUid } from "../runtime/confinement.ts";
 import { execute } from "../runtime/execution.ts";

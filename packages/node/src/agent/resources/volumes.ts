@@ -1,7 +1,7 @@
 /** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/volumes.md. */
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { VolumeOrder } from "@aether/core/internal/volume/order";
-import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workload-spec/storage";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { View } from "../ports.ts";
 import { accountOf } from "../runtime/account.ts";
 import { tenantAccountOf } from "../runtime/confinement.ts";

@@ -1,9 +1,9 @@
 /** Runs a process as another user than the agent's: docs/internals/runtimes.md. */
 import { chmod, mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import { quoted } from "@aether/core/internal/text/shell-quote";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "../telemetry/reading.ts";
 import { confinementLines, isConfined, prepareConfinement, tenantAccountOf } from "./confinement.ts";
 import { runPath } from "./launcher.ts";

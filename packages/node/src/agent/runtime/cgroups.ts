@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import type { PlacementReport } from "@aether/core/internal/placement/report";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "../telemetry/reading.ts";
 import { processOf, sendSignal } from "./processes.ts";
 

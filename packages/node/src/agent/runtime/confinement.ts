@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { textIn } from "../telemetry/reading.ts";
 import { runPath } from "./launcher.ts";
 import type { Account, Task } from "./runtime.ts";

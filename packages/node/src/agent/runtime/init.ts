@@ -1,5 +1,5 @@
 /** `[init]` is a shell in front of the command. So it has the command's user, limits, log and signals, and outlives the agent too. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { textIn } from "../telemetry/reading.ts";
 import { fillCommand } from "./references.ts";
 import type { Task } from "./runtime.ts";

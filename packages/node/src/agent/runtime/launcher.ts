@@ -7,7 +7,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Exit } from "@aether/core/internal/placement/report";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "../telemetry/reading.ts";
 import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
 import { Uncovered, uncoveredLine, type GuardOf, type Whereabouts } from "./guard.ts";

@@ -1,5 +1,5 @@
 /** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
-import type { Storage } from "@aether/core/internal/workload-spec/storage";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { driverOf } from "./disks/list.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";

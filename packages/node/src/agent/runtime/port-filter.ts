@@ -1,7 +1,7 @@
 /** Lets a confined process receive only at its own ports, whatever it binds: docs/internals/tenancy.md. */
 import { readlinkSync } from "node:fs";
 import { basename } from "node:path";
-import { portKey } from "@aether/core/internal/workload-spec/needs";
+import { portKey } from "@aether/core/internal/workloads/spec/needs";
 import { canMakeUnified, unifiedPlaceOf } from "./cgroups.ts";
 import { isConfined } from "./confinement.ts";
 import { runPath } from "./launcher.ts";

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { textIn } from "../telemetry/reading.ts";
 import { accountFor, accountOf, lackOfUser } from "./account.ts";

@@ -1,8 +1,8 @@
 /** A program of the node, run in a working folder of its own. */
 import { access, chmod, chown, constants, copyFile, mkdir, open, stat, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { isPackedFolder } from "@aether/core/internal/workload-spec/archives";
-import { needsLease } from "@aether/core/internal/workload-spec/lease";
+import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
 import { asAccount, handOver, homeOf, lackOfUser, openUp, volumePathOf } from "./account.ts";
 import { isConfined, tenantUserName } from "./confinement.ts";

@@ -1,5 +1,5 @@
 /** Read-only volumes of a process that runs as the agent's user. It guards against mistakes: such a process can reach all of the agent's files. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Task } from "./runtime.ts";
 import type { Program } from "./shim.ts";
 

@@ -1,5 +1,5 @@
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { expect, it } from "vitest";
 import { withSecrets } from "../resources/secrets.ts";
 import { taskOptions } from "./container/podman.ts";

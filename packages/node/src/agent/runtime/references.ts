@@ -6,7 +6,7 @@ import {
   parseReference,
   resolves,
   type Reference,
-} from "@aether/core/internal/workload-spec/references";
+} from "@aether/core/internal/workloads/spec/references";
 import { homeOf, volumePathOf } from "./account.ts";
 import type { Task } from "./runtime.ts";
 

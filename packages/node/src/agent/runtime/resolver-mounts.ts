@@ -2,7 +2,7 @@
 import { readlinkSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { basename } from "node:path";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { textIn } from "../telemetry/reading.ts";
 import { behindPassage, isConfined } from "./confinement.ts";
 import type { Task, TaskResolver } from "./runtime.ts";

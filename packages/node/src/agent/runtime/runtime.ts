@@ -1,7 +1,7 @@
 /** What the supervisor asks of a runtime. Runtimes keep their state in the task's folder, so a new agent finds it again. */
 import type { Readable, Writable } from "node:stream";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { Exit, PlacementReport } from "@aether/core/internal/placement/report";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Disk, VolumeContent } from "./disks/content.ts";
 
 /** A placement on this node. It is JSON, holds no secret, and is stored before `prepare`; a plain command before `start`. */

@@ -1,5 +1,5 @@
 /** The shell scripts between the agent and a workload. Their files are described in docs/internals/runtimes.md. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 
 export const logName = "output.log";
 export const logBytesMax = 8 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** A child process that holds a pseudo-terminal, and connects it to its own input and output. When it dies the terminal hangs up. */
 import { execFile, spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { createRequire } from "node:module";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { TerminalSize } from "./runtime.ts";
 
 interface Program extends TerminalSize {

@@ -1,7 +1,7 @@
 /** Reads a log that is rotated by renaming it to "PATH.1". */
 import { constants, open, type FileHandle } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LogsRequest } from "@aether/core/internal/access/routes";
+import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import type { LogPosition } from "./hop.ts";
 
 interface Reader {

@@ -1,7 +1,7 @@
 /** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
-import type { LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/access/routes";
+import type { LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import { reject } from "@aether/core/internal/kernel/command";
-import type { CopyOrder } from "@aether/core/internal/volume/order";
+import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import type { WebSocket } from "ws";
 import type { ExecRequest, Execution } from "../runtime/runtime.ts";
 import { endWithFault, firstFrame, keepAlive, ticketPath } from "./hop.ts";

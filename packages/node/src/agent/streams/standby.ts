@@ -1,6 +1,6 @@
 /** Without a leader an agent gets no session. It then waits at any member that is left, which can ask it for streams and nothing else. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { standbyPath } from "@aether/core/internal/agent-protocol/endpoint";
+import { standbyPath } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { WebSocket } from "ws";
 import { keepAlive, parseFrame } from "./hop.ts";
 import type { AgentStreams } from "./serve.ts";

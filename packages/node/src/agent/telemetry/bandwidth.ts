@@ -1,6 +1,6 @@
 /** Memory traffic in bytes a second, after the kernel's Documentation/filesystems/resctrl.rst. */
 import { join } from "node:path";
-import type { Reading } from "@aether/core/internal/agent/telemetry";
+import type { Reading } from "@aether/core/internal/cluster/agent/telemetry";
 import { decimal, namesIn, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 

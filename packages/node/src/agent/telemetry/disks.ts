@@ -1,6 +1,6 @@
 /** File systems that store data, each once, from proc_pid_mountinfo(5). */
 import { join } from "node:path";
-import type { Disk } from "@aether/core/internal/agent/telemetry";
+import type { Disk } from "@aether/core/internal/cluster/agent/telemetry";
 import { decimal, label, textIn, within } from "./reading.ts";
 import type { Sensor } from "./sensors.ts";
 

@@ -1,5 +1,5 @@
 /** Parsers of /proc, after the kernel's Documentation/filesystems/proc.rst and accounting/psi.rst. */
-import type { Telemetry } from "@aether/core/internal/agent/telemetry";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { decimal, numberOr, unknown, within } from "./reading.ts";
 
 export interface CpuTicks {

@@ -1,6 +1,6 @@
 /** From the kernel's files to readings. Only for files that the kernel answers from memory; the others are in sensors.ts. */
 import { readdirSync, readFileSync } from "node:fs";
-import type { Reading } from "@aether/core/internal/agent/telemetry";
+import type { Reading } from "@aether/core/internal/cluster/agent/telemetry";
 
 export const unknown = "unknown";
 

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { writeFile } from "node:fs/promises";
 import { cpus, release, tmpdir, totalmem, uptime } from "node:os";
 import { dirname, join } from "node:path";
-import { Telemetry } from "@aether/core/internal/agent/telemetry";
+import { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import * as Schema from "effect/Schema";
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,7 +1,7 @@
 /** Makes samples without waiting: /proc is read on demand, and the sensors are read in the background. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Disk, Reading, Telemetry, Temperature, Wear } from "@aether/core/internal/agent/telemetry";
+import type { Disk, Reading, Telemetry, Temperature, Wear } from "@aether/core/internal/cluster/agent/telemetry";
 import { bandwidthSensors } from "./bandwidth.ts";
 import { diskSensors } from "./disks.ts";
 import { cpuUse, parseLoad, parseMemory, parsePressure, parseStat, type CpuTicks } from "./proc.ts";

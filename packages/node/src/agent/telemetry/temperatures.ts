@@ -1,6 +1,6 @@
 /** Temperatures in millidegrees, after the kernel's Documentation/hwmon/sysfs-interface.rst and ABI/testing/sysfs-class-thermal. */
 import { join } from "node:path";
-import type { Reading, Temperature } from "@aether/core/internal/agent/telemetry";
+import type { Reading, Temperature } from "@aether/core/internal/cluster/agent/telemetry";
 import { decimal, label, namesIn, textIn, unknown, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 

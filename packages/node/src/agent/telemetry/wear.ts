@@ -1,6 +1,6 @@
 /** How worn each drive is: eMMC by sysfs, NVMe, SATA and SAS by smartctl(8) from version 7 on. */
 import { join } from "node:path";
-import type { Wear } from "@aether/core/internal/agent/telemetry";
+import type { Wear } from "@aether/core/internal/cluster/agent/telemetry";
 import { namesIn, unknown, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 

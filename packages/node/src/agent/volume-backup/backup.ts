@@ -1,5 +1,5 @@
 /** A backup of one volume. What its tags mean is in docs/internals/volume-backups.md. */
-import type { Consistency } from "@aether/core/internal/volume-job/shapes";
+import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { noData, type Disk } from "../runtime/disks/content.ts";
 import { FolderContent, isFolder } from "../runtime/disks/folder-content.ts";
 import type { DiskDriver } from "../runtime/runtime.ts";

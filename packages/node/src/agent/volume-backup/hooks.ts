@@ -3,7 +3,7 @@ import { addAbortListener } from "node:events";
 import { appendFile } from "node:fs/promises";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { spanText } from "@aether/core/internal/text/span-text";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { fillCommand } from "../runtime/references.ts";
 import { reasonOf } from "../work/record.ts";
 import type { Job } from "./job.ts";

@@ -1,6 +1,6 @@
 /** What the steps of one job are given. */
-import type { Outcome, Progress } from "@aether/core/internal/volume-job/shapes";
-import type { JobOrder } from "@aether/core/internal/volume-job/view";
+import type { Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import type { DataNotes } from "../runtime/disks/data-notes.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../runtime/runtime.ts";

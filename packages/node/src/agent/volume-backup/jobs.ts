@@ -1,8 +1,8 @@
 /** The jobs on volumes that this node's view orders. An agent loads this when it has one, or a record of one. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { JobReport } from "@aether/core/internal/volume-job/shapes";
-import type { JobOrder } from "@aether/core/internal/volume-job/view";
+import type { JobReport } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import type { Orders } from "../ports.ts";
 import { namesOf } from "../runtime/disks/epoch-mark.ts";
 import { Slots } from "../work/slots.ts";

@@ -1,5 +1,5 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
-import { backupsListedMax, othersMax, volumeIdPattern } from "@aether/core/internal/volume-job/limits";
+import { backupsListedMax, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import { hostOf, type Job } from "./job.ts";
 import { consistencyOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";

@@ -1,4 +1,4 @@
-import { Backup } from "@aether/core/internal/volume-job/shapes";
+import { Backup } from "@aether/core/internal/storage/job/shapes";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";

@@ -1,6 +1,6 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
 import { getSystemErrorMap } from "node:util";
-import type { Consistency } from "@aether/core/internal/volume-job/shapes";
+import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 
 /** One of restic's snapshots. */
 export interface Stored {

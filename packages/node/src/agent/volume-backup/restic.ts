@@ -5,7 +5,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Repository } from "@aether/core/internal/workload-spec/backup";
+import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { lackOfProgram } from "../runtime/process.ts";
 import { toolEnvironment } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";

@@ -1,6 +1,6 @@
 /** Restores a backup beside the volume and verifies it. The driver swaps it in when the leader has ordered that. */
 import { join } from "node:path";
-import { isShared } from "@aether/core/internal/workload-spec/storage";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { Disk } from "../runtime/disks/content.ts";
 import { refuseForeignData } from "../runtime/disks/data-notes.ts";
 import { runTool } from "../runtime/tool.ts";

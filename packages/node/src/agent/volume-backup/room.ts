@@ -1,6 +1,6 @@
 /** No auction counts a snapshot or a staged restore, so they give way before the disk is full for the volumes and logs on it. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { Room } from "../runtime/disks/content.ts";
 import { runTool } from "../runtime/tool.ts";
 

@@ -1,6 +1,6 @@
 /** A repository's secrets come from the node's file, else from a member. They are never stored. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { referencesIn, referenceText } from "@aether/core/internal/workload-spec/secrets";
+import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { isOutage, type FetchSecrets } from "../resources/fetch-secrets.ts";
 import { hasSecretFile, secretsIn, withSecrets } from "../resources/secrets.ts";
 

@@ -1,5 +1,5 @@
 /** Jobs on the snapshots that a volume's driver keeps. */
-import type { Consistency } from "@aether/core/internal/volume-job/shapes";
+import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { whilePaused } from "../replication/pause.ts";
 import { noSnapshot } from "../runtime/disks/content.ts";
 import { betweenHooks } from "./hooks.ts";

@@ -1,6 +1,6 @@
 /** When a run's checks are made, and what their results add up to (docs/internals/workloads.md#checks). */
-import type { PlacementReport } from "@aether/core/internal/placement/report";
-import { checksOf, type Check, type CheckKind } from "@aether/core/internal/workload-spec/checks";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import { checksOf, type Check, type CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord, WorkPorts } from "./ports.ts";
 import { reasonOf } from "./record.ts";

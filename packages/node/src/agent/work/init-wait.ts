@@ -1,6 +1,6 @@
 /** While `[init]` runs, an instance is not ready, and its checks wait: they would end a long one again and again. */
-import { hasCheck } from "@aether/core/internal/workload-spec/checks";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { watchHealth } from "./health.ts";
 
 const lookMs = 100;

@@ -1,8 +1,8 @@
 /** What the supervisor keeps, and what it needs of its machine. The process and the simulator differ only in these. */
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { PlacementReport } from "@aether/core/internal/placement/report";
-import type { VolumeOrder } from "@aether/core/internal/volume/order";
-import type { CheckKind } from "@aether/core/internal/workload-spec/checks";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { AgentPorts } from "../ports.ts";
 import type { Inputs, Runtime, Task } from "../runtime/runtime.ts";
 

@@ -1,4 +1,4 @@
-import type { PlacementReport } from "@aether/core/internal/placement/report";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { TaskRecord } from "./ports.ts";
 
 export const newRecord = (id: string, report: Partial<PlacementReport>): TaskRecord => ({

@@ -1,7 +1,7 @@
 /** What follows the end of a run. */
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { Exit } from "@aether/core/internal/placement/report";
-import type { Phase } from "@aether/core/internal/placement/transitions";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
+import type { Phase } from "@aether/core/internal/workloads/placement/transitions";
 import type { TaskRecord } from "./ports.ts";
 
 /** After so long of being ready, earlier restarts no longer count as "in a row". */

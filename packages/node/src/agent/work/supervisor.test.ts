@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { leaseMs, stopMs } from "@aether/core/internal/agent-protocol/times";
+import { leaseMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { Runtime } from "../runtime/runtime.ts";
 import { assignmentOf } from "../runtime/testing/task.ts";
 import { steadyMs } from "./restart-policy.ts";

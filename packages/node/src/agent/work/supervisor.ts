@@ -1,9 +1,9 @@
 /** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads.md. It does no I/O of its own. */
-import type { Assignment, PlacementView } from "@aether/core/internal/placement/assignment";
-import { isFinal } from "@aether/core/internal/placement/transitions";
-import type { VolumeOrder } from "@aether/core/internal/volume/order";
-import { hasCheck } from "@aether/core/internal/workload-spec/checks";
-import { needsLease } from "@aether/core/internal/workload-spec/lease";
+import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import type { Orders, Work } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";

@@ -1,10 +1,10 @@
 /** Takes one placement from its stored record to what is wanted, one step at a time. Each step can be repeated. */
 import { isDeepStrictEqual } from "node:util";
-import { killAfterMs } from "@aether/core/internal/agent-protocol/times";
-import type { Assignment } from "@aether/core/internal/placement/assignment";
-import type { Exit, PlacementReport } from "@aether/core/internal/placement/report";
-import { isFinal } from "@aether/core/internal/placement/transitions";
-import { needsLease } from "@aether/core/internal/workload-spec/lease";
+import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { Uncovered } from "../runtime/guard.ts";
 import type { Observation, Task } from "../runtime/runtime.ts";
 import type { CheckStatus } from "./health.ts";

@@ -1,7 +1,7 @@
 /** What a view says of work. */
-import type { Assignment, PlacementView } from "@aether/core/internal/placement/assignment";
-import type { VolumeOrder } from "@aether/core/internal/volume/order";
-import { isReader, volumeIdOf } from "@aether/core/internal/workload-spec/storage";
+import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import type { View } from "../ports.ts";
 
 /** Ids name folders. */

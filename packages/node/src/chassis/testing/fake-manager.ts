@@ -1,6 +1,6 @@
 /** What the fake chassis managers share. Each has the enclosure `c1` with servers 1 and 2 in those slots, and `c0` with server 0 in slot 1. */
 import { readFileSync } from "node:fs";
-import type { Manager } from "@aether/core/internal/chassis/events";
+import type { Manager } from "@aether/core/internal/fencing/chassis/events";
 import { FakeDevice, ok, type Call, type Response } from "../../management/testing/fake-device.ts";
 
 export type Resource = Record<string, unknown>;

@@ -4,7 +4,7 @@ import { copyFileSync, mkdtempSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { stopMs } from "@aether/core/internal/agent-protocol/times";
+import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { DeadmanProcess } from "../../agent/deadman/deadman-process.ts";
 import { pidFile } from "../../agent/runtime/container/podman.ts";
 import { isAlive, processOf, signalGroup } from "../../agent/runtime/processes.ts";

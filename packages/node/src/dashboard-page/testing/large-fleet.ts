@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { linkOf, sessionPath, type SignInAnswer } from "@aether/core/internal/dashboard/protocol";
-import { withJudgement } from "@aether/core/internal/health/wording";
-import type { NodeHealth, NodeLine, OverviewFrame } from "@aether/core/internal/overview/shapes";
+import { linkOf, sessionPath, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { withJudgement } from "@aether/core/internal/monitoring/health/wording";
+import type { NodeHealth, NodeLine, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
 import { pageFiles } from "../files.ts";
 
 export interface LargeFleet {

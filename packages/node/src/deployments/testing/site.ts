@@ -1,21 +1,27 @@
 /** The market of the auctions' tests with the controllers of deployments, one entrance, and visitors that follow its routing. */
-import type { DeployPlan, DeploymentShown } from "@aether/core/internal/application/shapes";
-import { showDeployment } from "@aether/core/internal/application/show";
-import { services } from "@aether/core/internal/application/state";
-import { parseBlueprint, type Choices } from "@aether/core/internal/blueprint/parse";
-import { declaredJob } from "@aether/core/internal/blueprint/job";
-import { declaredService } from "@aether/core/internal/blueprint/service";
-import { deployments } from "@aether/core/internal/deployment/state";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import type { DeployPlan, DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
+import { showDeployment } from "@aether/core/internal/delivery/application/show";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { parseBlueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
+import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { placements } from "@aether/core/internal/placement/state";
-import { serviceOf } from "@aether/core/internal/release/release";
-import type { Routing } from "@aether/core/internal/routing/spec";
-import { routings } from "@aether/core/internal/routing/state";
-import { addTraffic, latencyBucket, noTraffic, type SideReading, type Traffic } from "@aether/core/internal/routing/traffic";
-import { toSpec } from "@aether/core/internal/workload-file/to-spec";
-import { workloads } from "@aether/core/internal/workload/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import type { Routing } from "@aether/core/internal/delivery/routing/spec";
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import {
+  addTraffic,
+  latencyBucket,
+  noTraffic,
+  type SideReading,
+  type Traffic,
+} from "@aether/core/internal/delivery/routing/traffic";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Market } from "../../auctions/testing/market.ts";
 import { makeLog } from "../../process/log.ts";
 import { Runner } from "../../runner/runner.ts";

@@ -1,6 +1,6 @@
 /** The power of a server by IPMI 2.0 over LAN. Each run of `ipmitool` opens and closes a session of its own. */
 import { execFile, type ExecFileException } from "node:child_process";
-import type { PowerLevel } from "@aether/core/internal/fencing/levels";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
 import { quote } from "../../management/quote.ts";
 import { hardwareObeyMs, type PowerReading, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
 

@@ -1,5 +1,5 @@
 /** The one-time boot override of a system (DMTF's schema ComputerSystem), and where vendors differ from it. */
-import type { BootOrder } from "@aether/core/internal/power/events";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { at, listAt, textAt } from "../../management/json.ts";
 import { isRefused, type Session } from "../../management/session.ts";
 import type { BootControl, BootDevice } from "../power-switch.ts";

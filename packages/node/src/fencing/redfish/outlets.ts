@@ -1,5 +1,5 @@
 /** The power of a server, by the switched outlets that feed it. */
-import type { PowerLevel } from "@aether/core/internal/fencing/levels";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
 import { realPace, Session } from "../../management/session.ts";
 import type { PowerReading, PowerSwitch, ResolveSecret } from "../power-switch.ts";
 import { PoweredResource, redfish } from "./service.ts";

@@ -1,6 +1,6 @@
 /** Fences, power and boots against every profile of the fake, judged by what the server does. */
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { BootOrder } from "@aether/core/internal/power/events";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { noPauses } from "../../management/testing/fake-device.ts";
 import { bootOnce } from "../boot-once.ts";
 import { fenceWith, proof } from "../testing/fence-with.ts";

@@ -1,5 +1,5 @@
 /** The power of a server, by its BMC. */
-import type { PowerLevel } from "@aether/core/internal/fencing/levels";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
 import { at, listAt } from "../../management/json.ts";
 import { realPace, Session } from "../../management/session.ts";
 import { hardwareObeyMs, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";

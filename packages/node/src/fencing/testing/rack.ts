@@ -1,5 +1,5 @@
 /** The market of auctions with the controllers of fences and power, and a switch for each node. */
-import { fences } from "@aether/core/internal/fence/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
 import { Market } from "../../auctions/testing/market.ts";
 import { makeLog } from "../../process/log.ts";
 import { Runner } from "../../runner/runner.ts";

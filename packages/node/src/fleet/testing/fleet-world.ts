@@ -7,12 +7,12 @@ import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock";
-import type { FleetSettings } from "@aether/core/internal/fleet/plan";
-import { atLevel } from "@aether/core/internal/fleet/testing/modelled-cloud";
-import type { InstanceRow } from "@aether/core/internal/instance/state";
+import type { FleetSettings } from "@aether/core/internal/maintenance/provisioning/plan";
+import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
+import type { InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
-import type { NodeRow } from "@aether/core/internal/node/state";
+import type { NodeRow } from "@aether/core/internal/cluster/member/state";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";

@@ -1,7 +1,7 @@
 /** From a policy's layout to partitions, and from partitions to fstab(5). */
 import { randomUUID } from "node:crypto";
-import type { DiskLayout } from "@aether/core/internal/declared/objects";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import type { DiskLayout } from "@aether/core/internal/metal/objects/objects";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { espName } from "../../agent/boot/esp.ts";
 import type { FoundDisk } from "../../agent/hardware/disks.ts";
 import { espType, type Partition } from "../../agent/hardware/gpt.ts";

@@ -1,9 +1,9 @@
 /** From the ids in a plan to the disks that may be written now. */
-import { diskText } from "@aether/core/internal/declared/disks";
-import { holdsData } from "@aether/core/internal/hardware/facts";
-import { diskIds, findPinned } from "@aether/core/internal/hardware/identity";
-import type { Disk } from "@aether/core/internal/hardware/inventory";
-import type { Plan } from "@aether/core/internal/install-protocol/objects";
+import { diskText } from "@aether/core/internal/metal/objects/disks";
+import { holdsData } from "@aether/core/internal/metal/hardware/facts";
+import { diskIds, findPinned } from "@aether/core/internal/metal/hardware/identity";
+import type { Disk } from "@aether/core/internal/metal/hardware/inventory";
+import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Box } from "../../agent/boot/box.ts";
 import { findDisks, type FoundDisk } from "../../agent/hardware/disks.ts";
 import { InstallFault } from "../fault.ts";

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Nic } from "@aether/core/internal/hardware/inventory";
+import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
 import type { Box } from "../../agent/boot/box.ts";
 import { findCards } from "../../agent/hardware/cards.ts";
 

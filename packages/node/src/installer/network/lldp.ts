@@ -1,6 +1,6 @@
 /** Reads an LLDP frame: IEEE 802.1AB-2016, sections 8.4 to 8.6, and the TLVs of 802.1Q (annex D) and 802.3 (clause 79). */
-import { factText } from "@aether/core/internal/hardware/facts";
-import type { Lldp } from "@aether/core/internal/hardware/inventory";
+import { factText } from "@aether/core/internal/metal/hardware/facts";
+import type { Lldp } from "@aether/core/internal/metal/hardware/inventory";
 
 type Neighbour = { -readonly [Key in keyof Lldp]: Lldp[Key] };
 

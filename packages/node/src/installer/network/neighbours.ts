@@ -1,7 +1,7 @@
 /** Hears what the switches announce by LLDP. socat opens the packet socket that Node lacks. */
 import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Lldp, Nic } from "@aether/core/internal/hardware/inventory";
+import type { Lldp, Nic } from "@aether/core/internal/metal/hardware/inventory";
 import type { Box } from "../../agent/boot/box.ts";
 import { findCards } from "../../agent/hardware/cards.ts";
 import { factAt } from "../../agent/hardware/sysfs.ts";

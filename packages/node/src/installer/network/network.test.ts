@@ -1,4 +1,4 @@
-import { Lldp } from "@aether/core/internal/hardware/inventory";
+import { Lldp } from "@aether/core/internal/metal/hardware/inventory";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";

@@ -1,5 +1,5 @@
 /** A plan's network as the installed system configures it: systemd.network(5) and systemd.netdev(5), or version 2 of netplan(5). */
-import type { NetworkPlan } from "@aether/core/internal/declared/addresses";
+import type { NetworkPlan } from "@aether/core/internal/metal/objects/addresses";
 
 const bond = "bond0";
 const linkCheckMs = 100;

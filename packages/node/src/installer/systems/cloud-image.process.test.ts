@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import type { NetworkPlan } from "@aether/core/internal/declared/addresses";
+import type { NetworkPlan } from "@aether/core/internal/metal/objects/addresses";
 import { describe, expect, it } from "vitest";
 import { FakeRoot, has } from "../../agent/hardware/testing/fake-root.ts";
 import { mib } from "../disk/layout.ts";

@@ -1,7 +1,7 @@
 /** The driver for a whole disk with cloud-init, raw or qcow2. Its partition table is written last, so nothing of it boots before. */
 import { mkdir, open, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { bytesText } from "@aether/core/internal/text/bytes-text";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { espName } from "../../agent/boot/esp.ts";
 import { readerOf } from "../../agent/hardware/disk-contents.ts";
 import { espType, isEsp, readGpt, type Gpt } from "../../agent/hardware/gpt.ts";

@@ -1,7 +1,7 @@
 /** The NoCloud seed of a cloud-init system. JSON is YAML too. */
-import type { InstallPlan } from "@aether/core/internal/install-protocol/objects";
-import { quoted } from "@aether/core/internal/text/shell-quote";
-import { machineFilePath } from "@aether/core/internal/install-protocol/calls";
+import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { machineFilePath } from "@aether/core/internal/metal/install-protocol/calls";
 import { dirname } from "node:path";
 import { netplan } from "../network/system-network.ts";
 import type { Identity } from "./identity.ts";

@@ -1,5 +1,5 @@
 /** What every kind of system gives the installer: docs/internals/installer.md. */
-import type { InstallPlan } from "@aether/core/internal/install-protocol/objects";
+import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Box } from "../../agent/boot/box.ts";
 import type { FoundDisk } from "../../agent/hardware/disks.ts";
 import type { Partition } from "../../agent/hardware/gpt.ts";

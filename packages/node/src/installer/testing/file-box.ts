@@ -2,9 +2,9 @@
 import { hash, randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { zstdCompressSync } from "node:zlib";
-import { defaultDiskPolicy } from "@aether/core/internal/declared/objects";
-import type { Order } from "@aether/core/internal/install-protocol/calls";
-import type { InstallPlan } from "@aether/core/internal/install-protocol/objects";
+import { defaultDiskPolicy } from "@aether/core/internal/metal/objects/objects";
+import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
+import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Box, Volume } from "../../agent/boot/box.ts";
 import { BootVariables } from "../../agent/boot/efi-variables.ts";
 import { FakeRoot, has } from "../../agent/hardware/testing/fake-root.ts";

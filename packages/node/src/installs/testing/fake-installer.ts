@@ -1,10 +1,10 @@
 /** An installer that speaks the whole protocol and writes nothing. For tests, the bench and the simulator. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseToken } from "@aether/core/internal/agent-protocol/token";
-import { resolveRootDisk } from "@aether/core/internal/declared/disks";
-import { findPinned } from "@aether/core/internal/hardware/identity";
-import type { Disk, MachineInventory } from "@aether/core/internal/hardware/inventory";
+import { parseToken } from "@aether/core/internal/cluster/agent-protocol/token";
+import { resolveRootDisk } from "@aether/core/internal/metal/objects/disks";
+import { findPinned } from "@aether/core/internal/metal/hardware/identity";
+import type { Disk, MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
 import {
   systemDigest,
   type AgentCredentials,
@@ -13,8 +13,8 @@ import {
   type CallRequest,
   type MachineFile,
   type Order,
-} from "@aether/core/internal/install-protocol/calls";
-import type { Plan } from "@aether/core/internal/install-protocol/objects";
+} from "@aether/core/internal/metal/install-protocol/calls";
+import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
 import { certificateRequest, makeKey } from "../../agent/keys.ts";
 import { InstallClient, isPassing, isRefused, type Call, type CallRefusal } from "../../install-client/client.ts";
 

@@ -1,5 +1,5 @@
 /** The system that the fake installer leaves, booted: a real agent in this process that reports as a machine's does. */
-import type { MachineReport, MachineView } from "@aether/core/internal/install-protocol/installed";
+import type { MachineReport, MachineView } from "@aether/core/internal/metal/install-protocol/installed";
 import type { Agent } from "../../agent/agent.ts";
 import type { AgentPorts } from "../../agent/ports.ts";
 import { startTestAgent } from "../../testing/test-agent.ts";

@@ -1,8 +1,8 @@
 /** The replicators of two agents, joined by the leader's relay over real sockets. The node a is the primary, and b its replica. */
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
-import type { Holders } from "@aether/core/internal/volume/order";
-import type { Storage } from "@aether/core/internal/workload-spec/storage";
+import type { Holders } from "@aether/core/internal/storage/volume/order";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { WebSocket, WebSocketServer } from "ws";
 import { Replicator, type ReplicatorOptions } from "../../agent/replication/replicator.ts";
 import { AgentStreams } from "../../agent/streams/serve.ts";

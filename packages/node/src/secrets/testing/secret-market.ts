@@ -1,6 +1,6 @@
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { secretController } from "@aether/core/internal/secret/decide";
-import { secretVersion } from "@aether/core/internal/secret-version/secret-version";
+import { secretController } from "@aether/core/internal/workloads/secret/decide";
+import { secretVersion } from "@aether/core/internal/workloads/secret-version/secret-version";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { Market } from "../../auctions/testing/market.ts";
 import { deriveCaKey } from "../../identity/cluster-ca.ts";

@@ -1,6 +1,6 @@
 /** A noun for tests that is assigned to agents and has receipts, as a workload would. */
 import * as Schema from "effect/Schema";
-import { Stamp } from "@aether/core/internal/agent/events";
+import { Stamp } from "@aether/core/internal/cluster/agent/events";
 import { reject } from "@aether/core/internal/kernel/command";
 import { defineCommand, defineEvent } from "@aether/core/internal/kernel/define";
 import { defineNoun } from "@aether/core/internal/kernel/noun";

@@ -1,8 +1,8 @@
 /** A box in the {@link Lab}: the real agent, with a disk in memory and a cable that a test can pull. */
-import type { Frame, Link, MemberFrame } from "@aether/core/internal/agent-protocol/frames";
-import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
-import { agents } from "@aether/core/internal/agent/state";
+import type { Frame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { Agent } from "../../agent/agent.ts";
 import { secretHash } from "../../agent/keys.ts";
 import type { AgentIdentity, AgentPorts, DialEvents, Ending, Orders, View } from "../../agent/ports.ts";

@@ -1,4 +1,4 @@
-import { measureNames, type Measures, type NodeSample } from "@aether/core/internal/telemetry/measures";
+import { measureNames, type Measures, type NodeSample } from "@aether/core/internal/monitoring/telemetry/measures";
 
 /** Measures that are not given are unknown. */
 export const sampleOf = (name: string, given: Partial<Measures>, ageMs = 0): NodeSample => ({

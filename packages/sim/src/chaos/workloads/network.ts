@@ -1,7 +1,7 @@
 /** The links of a local cluster: a proxy from each daemon to each member. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Failpoint } from "@aether/core/internal/kernel/failpoint";
 import { makeStream } from "../../world/stream.ts";

@@ -2,11 +2,11 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SetFenceLevels } from "@aether/core/internal/fencing/commands";
-import { SetPool } from "@aether/core/internal/pool/commands";
-import { defaultPool } from "@aether/core/internal/pool/state";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
-import { DeclareWorkload } from "@aether/core/internal/workload/commands";
+import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
+import { SetPool } from "@aether/core/internal/workloads/pool/commands";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { textIn } from "@aether/node/internal/agent/telemetry/reading";
 import { bringBack, strike } from "./faults.ts";
 import { LocalCluster, memberNames, patienceMs, type Daemon } from "./local-cluster.ts";

@@ -1,6 +1,6 @@
 /** What a backup's tree should hold, and what git says that it holds. */
 import { execFileSync } from "node:child_process";
-import { filesOf } from "@aether/core/internal/backup/thing-files";
+import { filesOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import { git } from "./backed-up.ts";

@@ -6,7 +6,7 @@ import { registry } from "@aether/core/internal/registry";
 
 const core = join(import.meta.dirname, "../../../../core/src");
 const load = (path: string) => import(join(core, path)) as Promise<{ readonly samples: readonly DomainEvent[] }>;
-const modules = await Promise.all(globSync("*/testing/samples.ts", { cwd: core }).map(load));
+const modules = await Promise.all(globSync("*/*/testing/samples.ts", { cwd: core }).map(load));
 
 export const goldenSamples: readonly DomainEvent[] = modules
   .flatMap(({ samples }) => samples)

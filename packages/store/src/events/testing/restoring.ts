@@ -1,7 +1,7 @@
 /** A cluster of one with Aether's own nouns, in which things are restored. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
-import type { DesiredThing } from "@aether/core/internal/restoration/desired-thing";
+import type { DesiredThing } from "@aether/core/internal/cluster/restoration/desired-thing";
 import type { Answer } from "../../types.ts";
 import { OneMember } from "./one-member.ts";
 import type { MemberOptions } from "./one-member.ts";

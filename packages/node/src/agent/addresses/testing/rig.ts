@@ -2,9 +2,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import type { AddressRow } from "@aether/core/internal/service/address";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
-import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { AgentFolder } from "../../folder.ts";
 import { Directory } from "../../names/directory.ts";
 import { checkInstance } from "../../resources/health-check.ts";

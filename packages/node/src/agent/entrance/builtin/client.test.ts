@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { defaultSettings } from "@aether/core/internal/entrance/settings";
+import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import type { ProxyTable } from "../ports.ts";
 import type { ProxyFolder } from "../proxy-folder.ts";
 import { routingOf } from "../testing/instance.ts";

@@ -1,6 +1,6 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { level6Flags } from "@aether/core/internal/entrance/limits";
-import { level6RouteKeys } from "@aether/core/internal/routing/features";
+import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
+import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";

@@ -8,7 +8,7 @@ import {
   type ServerResponse,
 } from "node:http";
 import { connect, type Socket } from "node:net";
-import { defaultLimits, type Limits } from "@aether/core/internal/entrance/limits";
+import { defaultLimits, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import { limitAnswers, proxyTimesMs } from "../own-paths.ts";
 import { Attempts } from "./attempts.ts";
 import { endToEnd, expectsContinue, isTooLarge, requestHeaders } from "./headers.ts";

@@ -1,6 +1,6 @@
 /** Which headers the built-in proxy passes on. */
 import type { IncomingMessage } from "node:http";
-import { headerLinesMax, type Limits } from "@aether/core/internal/entrance/limits";
+import { headerLinesMax, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import { forwardingHeaders } from "./visitor.ts";
 
 /** Node frames a body anew, as these two say. Connection must not be able to name them, or the body would be read as a request. */

@@ -1,8 +1,8 @@
 /** One side in the built-in proxy: its instances, what is open to each, its queue and its counters. */
 import { randomUUID } from "node:crypto";
-import { latencyBucket, noTraffic } from "@aether/core/internal/routing/counters";
-import type { Instance } from "@aether/core/internal/routing/spec";
-import type { Traffic } from "@aether/core/internal/routing/traffic";
+import { latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import type { Instance } from "@aether/core/internal/delivery/routing/spec";
+import type { Traffic } from "@aether/core/internal/delivery/routing/traffic";
 import { proxyTimesMs } from "../own-paths.ts";
 import type { Cut } from "../ports.ts";
 

@@ -1,8 +1,8 @@
 /** Chooses the pool of a request or connection in the built-in proxy. */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/entrance/limits";
-import { http2Key, usesHttp2 } from "@aether/core/internal/routing/features";
+import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
+import { http2Key, usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import {
   anyHost,
   fallbacksOf,
@@ -13,9 +13,9 @@ import {
   wholeWeight,
   wildcardOver,
   type Plan,
-} from "@aether/core/internal/routing/plan";
-import type { HttpRoute, Rule } from "@aether/core/internal/routing/spec";
-import type { SideReading } from "@aether/core/internal/routing/traffic";
+} from "@aether/core/internal/delivery/routing/plan";
+import type { HttpRoute, Rule } from "@aether/core/internal/delivery/routing/spec";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { redirectStatus } from "../forwarding.ts";
 import { challengePath, healthPath, limitAnswers, ownAnswers } from "../own-paths.ts";
 import type { Cut, Draining, ProxyTable } from "../ports.ts";

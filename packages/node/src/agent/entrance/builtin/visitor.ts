@@ -1,8 +1,8 @@
 /** Who a request's visitor is, and where a route redirects it. `haproxy/visitor-rules.ts` does the same. */
 import type { IncomingMessage } from "node:http";
 import { BlockList, isIP, type Socket } from "node:net";
-import type { EntranceSettings } from "@aether/core/internal/entrance/settings";
-import type { HttpRoute } from "@aether/core/internal/routing/spec";
+import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import type { HttpRoute } from "@aether/core/internal/delivery/routing/spec";
 import { forwardedPatterns, hopsMax, schemeHeaders } from "../forwarding.ts";
 
 export interface Visitor {

@@ -1,9 +1,9 @@
 /** haproxy.cfg, after the configuration manual of HAProxy 2.6. Its paths are relative to the proxy's folder. */
-import { headerLinesMax, limitsOf, type Limits } from "@aether/core/internal/entrance/limits";
-import type { EntranceSettings } from "@aether/core/internal/entrance/settings";
+import { headerLinesMax, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
+import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { addressText } from "@aether/core/internal/kernel/address";
-import { latencyBoundsMs } from "@aether/core/internal/routing/counters";
-import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/internal/routing/plan";
+import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/counters";
+import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/internal/delivery/routing/plan";
 import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
 import { cookieAttributes, digestOf } from "../visitors.ts";
 import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";

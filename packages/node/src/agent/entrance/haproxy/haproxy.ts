@@ -1,10 +1,10 @@
 /** Drives HAProxy in master-worker mode. Only a change of its `Frame` takes a reload. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { addTraffic, noTraffic } from "@aether/core/internal/routing/counters";
-import { usesHttp2 } from "@aether/core/internal/routing/features";
-import { isHttp } from "@aether/core/internal/routing/plan";
-import type { SideReading, Traffic } from "@aether/core/internal/routing/traffic";
+import { addTraffic, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
+import { isHttp } from "@aether/core/internal/delivery/routing/plan";
+import type { SideReading, Traffic } from "@aether/core/internal/delivery/routing/traffic";
 import { runTool } from "../../runtime/tool.ts";
 import { answerMs } from "../control-socket.ts";
 import { obstacleAt } from "../free-port.ts";

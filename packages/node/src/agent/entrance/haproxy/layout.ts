@@ -3,8 +3,8 @@
  * path or header can become configuration or a command.
  */
 import { addressText } from "@aether/core/internal/kernel/address";
-import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/internal/routing/plan";
-import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/routing/spec";
+import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/internal/delivery/routing/plan";
+import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/delivery/routing/spec";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../visitors.ts";
 

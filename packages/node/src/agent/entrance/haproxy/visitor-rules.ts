@@ -1,5 +1,5 @@
 /** HAProxy's rules for who a visitor is, and for what a route does before it chooses a side. `builtin/visitor.ts` does the same. */
-import type { EntranceSettings } from "@aether/core/internal/entrance/settings";
+import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { forwardedPatterns, hopsMax, redirectStatus, schemeHeaders } from "../forwarding.ts";
 
 const set = (name: string, rest: string): string => `http-request set-var(txn.${name}) ${rest}`;

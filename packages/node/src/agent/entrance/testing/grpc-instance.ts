@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type ClientHttp2Session, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
-import type { Instance } from "@aether/core/internal/routing/spec";
+import type { Instance } from "@aether/core/internal/delivery/routing/spec";
 
 export const shopProto = `syntax = "proto3";
 message Text { string text = 1; }

@@ -1,6 +1,6 @@
 /** An entrance with the settings in its argument, until its standard input ends. It prints its proxy's folder. SIGUSR2 ends its lease. */
 import { once } from "node:events";
-import type { EntranceSettings } from "@aether/core/internal/entrance/settings";
+import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { Rig } from "./rig.ts";
 
 const rig = new Rig(JSON.parse(process.argv[2] ?? "") as EntranceSettings);

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { EntranceReport, EntranceSettings } from "@aether/core/internal/entrance/settings";
-import type { Routing, RoutingReport } from "@aether/core/internal/routing/spec";
+import type { EntranceReport, EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import type { Routing, RoutingReport } from "@aether/core/internal/delivery/routing/spec";
 import { bootClock } from "../../boot-clock.ts";
 import { checkInstance } from "../../resources/health-check.ts";
 import { Entrance } from "../entrance.ts";

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { isIPv6 } from "node:net";
-import { isReader } from "@aether/core/internal/workload-spec/storage";
+import { isReader } from "@aether/core/internal/workloads/spec/storage";
 import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
 import { startCommand } from "../init.ts";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Exit } from "@aether/core/internal/placement/report";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "../../telemetry/reading.ts";
 import { confine, removeCgroup, type Limits } from "../cgroups.ts";
 import { execute } from "../execution.ts";

@@ -1,5 +1,5 @@
 /** The disk drivers of this release. Each is loaded when it is first needed. */
-import type { Storage } from "@aether/core/internal/workload-spec/storage";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { DiskDriver } from "../runtime.ts";
 import { folderDriver } from "./folder.ts";
 

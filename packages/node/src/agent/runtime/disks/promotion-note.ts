@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
-import type { VolumeOrder } from "@aether/core/internal/volume/order";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { textIn } from "../../telemetry/reading.ts";
 import { syncPath } from "./epoch-mark.ts";
 import { volumeFolder } from "./folder.ts";

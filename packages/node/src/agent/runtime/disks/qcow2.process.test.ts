@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { MiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it, onTestFinished } from "vitest";
 import { assignmentOf } from "../testing/task.ts";
 import { fileSystemId, noteMonitor, prepareDisks } from "../vm/disks.ts";

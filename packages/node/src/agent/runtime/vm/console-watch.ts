@@ -1,5 +1,5 @@
 /** Stands between Firecracker's serial console and the log, and ends a machine that would otherwise run for ever without work. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { exitLine, haltLine } from "./exit.ts";
 
 export const seedLine = "aether: the guest has read its seed";

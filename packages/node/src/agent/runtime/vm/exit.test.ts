@@ -1,4 +1,4 @@
-import { templateOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { guestExit, startLine } from "./exit.ts";
 

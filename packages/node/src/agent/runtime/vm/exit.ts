@@ -1,6 +1,6 @@
 /** How a guest ended. Both engines exit with 0 after a panic or a reset too, so success needs evidence on the serial console. */
-import type { Exit } from "@aether/core/internal/placement/report";
-import type { Template } from "@aether/core/internal/workload-spec/spec";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 
 export const startLine = "aether: starting the machine";
 export const exitLine = "aether: exit code ";

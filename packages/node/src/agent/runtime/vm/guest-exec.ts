@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { PassThrough, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { ExecRequest, Execution, Inputs, TerminalSize } from "../runtime.ts";
 import type { Channel } from "./channel.ts";
 import { exportsOf } from "./seed.ts";

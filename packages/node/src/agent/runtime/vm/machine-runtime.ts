@@ -4,7 +4,7 @@ import { rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Exit } from "@aether/core/internal/placement/report";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Launcher } from "../launcher.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";

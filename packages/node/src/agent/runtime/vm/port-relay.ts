@@ -1,5 +1,5 @@
 /** Carries TCP from the node's ports to a machine whose engine cannot. It runs beside the engine, so it outlives the agent. */
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 
 export interface RelayPlan {
   readonly host: string;

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { MiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { agentFolder } from "../../../configuration/agent-folder.ts";
 import { freePort } from "../../../testing/cluster-harness.ts";

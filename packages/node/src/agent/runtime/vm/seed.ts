@@ -1,7 +1,7 @@
 /** The NoCloud seed: the user's cloud-init as it is, and a script that sets up the template (docs/internals/virtual-machines.md). */
 import { readFile, writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
-import { quoted } from "@aether/core/internal/text/shell-quote";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { startCommand } from "../init.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { dataDisks, fileSystemId } from "./disks.ts";

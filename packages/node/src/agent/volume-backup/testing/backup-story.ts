@@ -5,9 +5,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { JobTask, Outcome } from "@aether/core/internal/volume-job/shapes";
-import type { JobOrder } from "@aether/core/internal/volume-job/view";
-import { defaultBackupPolicy } from "@aether/core/internal/workload-spec/backup";
+import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { AgentFolder } from "../../folder.ts";
 import type { AgentDisk } from "../../host.ts";
 import type { DiskDriver } from "../../runtime/runtime.ts";

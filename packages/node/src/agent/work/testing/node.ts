@@ -1,5 +1,5 @@
 import { vi } from "vitest";
-import type { Exit, PlacementReport } from "@aether/core/internal/placement/report";
+import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Orders } from "../../ports.ts";
 import type { Observation, Runtime } from "../../runtime/runtime.ts";
 import { noInputs } from "../../runtime/testing/task.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
-import { endpointOf } from "@aether/core/internal/service/endpoint";
+import { endpointOf } from "@aether/core/internal/delivery/discovery/endpoint";
 import { AgentFolder } from "../../../folder.ts";
 import { NodeResolver } from "../../../names/node-resolver.ts";
 import { Zone } from "../../../names/zone.ts";

@@ -1,0 +1,25 @@
+/** Where agents reach a member, and which agents it serves. */
+import { addressText, parseAddress } from "../../kernel/address.ts";
+
+export const sessionPath = "/v1/agent";
+/** Where an agent without a session waits to be asked for streams. */
+export const standbyPath = "/v1/agent/standby";
+export const sessionAlpn = "aether-agent/1";
+
+/** The feature level that this build's agent reads, and the first one that had agents. */
+export const agentLevel = 6;
+export const agentLevelFirst = 3;
+/** Agents may be two releases behind. Nothing yet needs more than the first ones can do, so those are served too. */
+export const agentLevelOldest = agentLevelFirst;
+
+export const agentPortOffset = 1_000;
+
+export const agentPortOf = (memberPort: number): number =>
+  memberPort + agentPortOffset <= 65_535 ? memberPort + agentPortOffset : memberPort - agentPortOffset;
+
+/** What is no address stays as it is, and fails when it is dialled. */
+export function agentAddressOf(memberAddress: string): string {
+  const place = parseAddress(memberAddress);
+  if (place === null) return memberAddress;
+  return addressText({ host: place.host, port: agentPortOf(place.port) });
+}

@@ -1,0 +1,64 @@
+/** The routes of agent tokens. No request or answer holds a token's secret. */
+import * as Schema from "effect/Schema";
+import { tokenIdOf } from "../agent-protocol/token.ts";
+import { Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { CreateAgentToken, RevokeAgentToken, tokenFields } from "./commands.ts";
+import { Profile } from "../../kernel/labels.ts";
+import { tokens, tokenState, tokenStates } from "./state.ts";
+
+export const TokenAnswer = named(
+  "AgentToken",
+  Schema.Struct({
+    id: Schema.String,
+    state: Schema.Literals(tokenStates),
+    name: Schema.NullOr(Schema.String),
+    uses: Count,
+    used: Count,
+    expires: Count,
+    createdBy: Schema.String,
+    ...Profile.fields,
+  }),
+);
+export type TokenAnswer = typeof TokenAnswer.Type;
+
+export const tokenRoutes = routeGroup("agentTokens", "Tokens that let boxes join as agents.", {
+  list: route({
+    method: "GET",
+    path: "/v1/agent-tokens",
+    roles: readers,
+    summary: "The tokens on record",
+    description: paging,
+    query: listQuery,
+    success: named("AgentTokens", Schema.Struct({ index: Count, tokens: Schema.Array(TokenAnswer), ...nextPage })),
+    list: {
+      name: "tokens",
+      tables: [tokens],
+      show: (rows, id, { now }): TokenAnswer | undefined => {
+        const row = rows.get(tokens, id)?.row;
+        if (row === undefined) return undefined;
+        const { name, uses, used, expires, createdBy, profile } = row;
+        return { id, state: tokenState(row, now), name, uses, used, expires, createdBy, ...profile };
+      },
+    },
+  }),
+  create: route({
+    method: "POST",
+    path: "/v1/agent-tokens",
+    roles: ["operator"],
+    summary: "Record a token by the hash of its secret",
+    description: "`hash` is the SHA-256 of the secret's text, in hex. `answer` is `{id, expires}`.",
+    payload: named("AgentTokenRequest", Schema.Struct(tokenFields)),
+    success: Written,
+    command: (_world, { payload }) => CreateAgentToken.unparsed(tokenIdOf(payload.hash), payload),
+  }),
+  revoke: route({
+    method: "POST",
+    path: "/v1/agent-tokens/{id}/revoke",
+    roles: ["operator"],
+    summary: "Revoke a token; agents that joined with it stay",
+    params: { id: Schema.String },
+    success: Written,
+    command: (_world, { params }) => RevokeAgentToken.unparsed(params.id, {}),
+  }),
+});

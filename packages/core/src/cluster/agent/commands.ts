@@ -1,0 +1,69 @@
+/** What can be asked of agents. The leader may do what operators may, for the agents of members and of its own machines. */
+import * as Schema from "effect/Schema";
+import { Sha256 } from "../agent-token/events.ts";
+import { LabelKey, labelsMax, profileChange } from "../../kernel/labels.ts";
+import { defineCommand } from "../../kernel/define.ts";
+import { between, ClusterName, Index, NodeName, text } from "../../kernel/fields.ts";
+import { Reason, Report, Stamp } from "./events.ts";
+
+const operator = { roles: ["operator", "member"], id: NodeName } as const;
+const member = { roles: ["member"], id: NodeName } as const;
+const agent = { roles: ["agent"], id: NodeName } as const;
+const reason = Schema.optional(Reason);
+
+export const managedAgentsMax = 5_000;
+export const contactsMax = 500;
+export const labelFields = {
+  ...profileChange,
+  remove: Schema.optional(Schema.Array(LabelKey).check(Schema.isMaxLength(labelsMax))),
+  clearLimits: Schema.optional(Schema.Boolean),
+};
+
+/** `count` is of those that the provider makes. Answer `{count, expected, surplus}`: names to bring up, and to shut down. */
+export const ScaleAgents = defineCommand({
+  type: "ScaleAgents",
+  roles: ["operator"],
+  id: ClusterName,
+  fields: { count: between(0, managedAgentsMax) },
+});
+/** By the member that the box dialled. Answer `{name}`: a token made for a name overrides the one asked for. */
+export const JoinAgent = defineCommand({
+  ...member,
+  type: "JoinAgent",
+  fields: { hash: Sha256, key: Sha256, address: text(64) },
+});
+/** Refused as `stale` unless the stamp is newer than the row's. */
+export const ReportAgent = defineCommand({ ...agent, type: "ReportAgent", fields: { stamp: Stamp, state: Report } });
+export const LeaveAgent = defineCommand({ ...agent, type: "LeaveAgent", fields: {} });
+export const LabelAgent = defineCommand({ ...operator, type: "LabelAgent", fields: labelFields });
+export const DrainAgent = defineCommand({ ...operator, type: "DrainAgent", fields: { reason } });
+export const DrainDeadlineMs = between(0, 30 * 86_400_000);
+/** Drains a member, an agent or both. For a drain under way it sets the deadline anew. */
+export const DrainWithin = defineCommand({
+  ...operator,
+  roles: ["operator"],
+  type: "DrainWithin",
+  fields: { reason, deadlineMs: DrainDeadlineMs },
+});
+export const CompleteEvacuation = defineCommand({ ...member, type: "CompleteEvacuation", fields: {} });
+export const UndrainAgent = defineCommand({ ...operator, type: "UndrainAgent", fields: {} });
+export const ShutDownAgent = defineCommand({
+  ...operator,
+  type: "ShutDownAgent",
+  fields: { force: Schema.optional(Schema.Boolean), reason },
+});
+export const RevokeAgent = defineCommand({ ...operator, type: "RevokeAgent", fields: { reason } });
+/** Its due time has come: an evacuation ends, a shutdown ends without its receipt, or the row of one that left is removed. */
+export const ExpireAgent = defineCommand({ ...member, type: "ExpireAgent", fields: {} });
+/** The leader has waited out the lease that was valid at the entry `since`. */
+export const CompleteHandover = defineCommand({ ...member, type: "CompleteHandover", fields: { since: Index } });
+/** For many at once; the id is any of them. It skips those whose contact has changed after the index `asOf`. */
+export const RecordAgentContact = defineCommand({
+  ...member,
+  type: "RecordAgentContact",
+  fields: {
+    contact: Schema.Literals(["reachable", "suspected", "lost"]),
+    names: Schema.Array(NodeName).check(Schema.isMaxLength(contactsMax)),
+    asOf: Index,
+  },
+});

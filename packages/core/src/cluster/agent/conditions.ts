@@ -1,0 +1,53 @@
+import type { Condition } from "../../kernel/condition.ts";
+import { standingOf, type AgentRow } from "./state.ts";
+import { isNameShared, nameShared } from "./view.ts";
+
+export const nodeLost: Condition<AgentRow> = {
+  name: "node-lost",
+  about: "an agent that is on duty has been silent for 30 s",
+  severity: "warning",
+  forMs: 0,
+  wokenBy: { node: (_world, name) => [name] },
+  check(row, name, world) {
+    // A drained node may be switched off, and a member's own agent is lost with it.
+    if (
+      standingOf(row) !== "active" ||
+      row.duty === "decommissioned" ||
+      row.duty === "shutting-down" ||
+      row.contact === "reachable"
+    )
+      return null;
+    if (row.contact !== "lost" || world.get<{ contact: string }>("node", name)?.row.contact === "lost") return "unknown";
+    return { summary: `node ${name} is lost`, next: { when: "to see what ran there", command: `aether node show ${name}` } };
+  },
+};
+
+export const nodeCloned: Condition<AgentRow> = {
+  name: "node-cloned",
+  about: "two machines run with the key of one agent",
+  severity: "critical",
+  forMs: 0,
+  check(row, name) {
+    if (standingOf(row) !== "active" || !isNameShared(row.report?.state)) return null;
+    return {
+      summary: `two machines run as node ${name}, so it starts nothing new`,
+      next: { when: "switch the copy off; or, to join each machine by itself", command: `aether node revoke ${name}` },
+      needsPerson: true,
+    };
+  },
+};
+
+export const agentWarning: Condition<AgentRow> = {
+  name: "agent-warning",
+  about: "an agent has a lasting fault of its disk, its deadman, a task or its names",
+  severity: "warning",
+  forMs: 300_000,
+  check(row, name) {
+    const warnings = row.report?.state.warnings?.filter((each) => each.name !== nameShared) ?? [];
+    if (standingOf(row) !== "active" || warnings[0] === undefined) return null;
+    return {
+      summary: `the agent of ${name} reports ${warnings.map((each) => each.name).join(", ")}: ${warnings[0].why}`,
+      next: { when: "to see more", command: `aether node logs ${name}` },
+    };
+  },
+};

@@ -1,0 +1,24 @@
+/** Turns due times into commands, and makes the agent of a member's node follow that member's duty. */
+import type { Command } from "../../kernel/command.ts";
+import type { Controller } from "../../kernel/controller.ts";
+import { members, type NodeRow } from "../member/state.ts";
+import { DrainAgent, ExpireAgent, ShutDownAgent, UndrainAgent } from "./commands.ts";
+import { agents, standingOf, type AgentRow } from "./state.ts";
+import { isDrained } from "./transitions.ts";
+
+export const agentController: Controller = {
+  name: "agents",
+  watches: [agents.name, members.name],
+  reconcile: (world, { due }) => [
+    ...due.filter(({ noun }) => noun === agents.name).map(({ id }) => ExpireAgent.of(id, {})),
+    ...[...world.all(members)].flatMap(({ id, row }) => follow(row, world.get(agents, id)?.row)),
+  ],
+};
+
+function follow({ name, duty, reason }: NodeRow, agent: AgentRow | undefined): readonly Command[] {
+  if (agent === undefined || agent.duty === "shutting-down") return [];
+  if (duty === "shutting-down") return [ShutDownAgent.of(name, { force: true, reason: "its member was shut down" })];
+  if (standingOf(agent) !== "active") return [];
+  if (isDrained(duty) && agent.duty === "on-duty") return [DrainAgent.of(name, { reason })];
+  return duty === "on-duty" && isDrained(agent.duty) ? [UndrainAgent.of(name, {})] : [];
+}

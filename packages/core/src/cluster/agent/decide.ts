@@ -1,0 +1,153 @@
+/** The rules of agents that have a row: duty, labels, receipts, contact. */
+import { changedProfile, labelsMax } from "../../kernel/labels.ts";
+import { canonicalJson } from "../../kernel/canonical-json.ts";
+import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { isNewer } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { DrainNode } from "../member/commands.ts";
+import { decideDrain } from "../member/decide.ts";
+import { volumeRefusal, volumesOn } from "../member/holdings.ts";
+import { members } from "../member/state.ts";
+import { contactEvent, dutyWord } from "../member/transitions.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { agents, dueOf, isJudged, standingOf, takesLease, type AgentRow } from "./state.ts";
+import { allows, isDrained } from "./transitions.ts";
+
+const nothing: Decision = { events: [] };
+const contactEvents = { reachable: events.AgentReturned, suspected: events.AgentSuspected, lost: events.AgentLost };
+
+export const agentRules = [
+  commands.ReportAgent.decidedBy(
+    withRow((row, { id, stamp, state }) => {
+      if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `node ${id} has sent a newer receipt`);
+      const reported = events.AgentReported.of(id, { stamp, state });
+      if (row.duty === "joining") return { events: [reported, events.AgentAdmitted.of(id, {})] };
+      // What this boot says proves nothing while the one before may still work.
+      const isAlone = row.handover === null && !takesLease(row, stamp.boot);
+      return { events: [reported, ...(isAlone ? completed(id, row, state) : [])] };
+    }),
+  ),
+  commands.CompleteHandover.decidedBy((world, { id, since }) => {
+    const row = world.get(agents, id)?.row;
+    if (row?.handover !== since) return nothing;
+    const steps = row.report === null || row.left ? [] : completed(id, row, row.report.state);
+    return { events: [events.AgentHandedOver.of(id, {}), ...steps] };
+  }),
+  commands.LeaveAgent.decidedBy(
+    withRow((row, { id }) =>
+      row.duty === "shutting-down"
+        ? nothing
+        : { events: [events.AgentShutdownStarted.of(id, { forced: false, reason: "it asked to leave" })] },
+    ),
+  ),
+  commands.LabelAgent.decidedBy(
+    withRow((row, command) => {
+      const { id, remove = [] } = command;
+      if (row.revoked) return illegal(id, row, "it has to join again, with a new token");
+      if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
+      const changed = changedProfile(command.clearLimits === true ? { ...row.profile, limits: {} } : row.profile, command);
+      const labels = Object.entries(changed.labels).filter(([key]) => !remove.includes(key));
+      if (labels.length > labelsMax) return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
+      const profile = { ...changed, labels: Object.fromEntries(labels) };
+      return canonicalJson(profile) === canonicalJson(row.profile)
+        ? nothing
+        : { events: [events.AgentLabelled.of(id, { profile })] };
+    }),
+  ),
+  commands.DrainAgent.decidedBy(withRow((row, { id, reason = "" }, world) => drain(world, id, row, reason))),
+  commands.DrainWithin.decidedBy((world, { id, reason = "", deadlineMs }, { at }) => {
+    const [row, member] = [world.get(agents, id)?.row, world.get(members, id)?.row];
+    const hasAgent = row !== undefined && !row.left;
+    const ofMember = hasAgent && (member?.left ?? true) ? nothing : decideDrain(world, DrainNode.of(id, { reason }));
+    if ("rejected" in ofMember || !hasAgent || (member?.left === false && standingOf(row) !== "active")) return ofMember;
+    const ofAgent = drain(world, id, row, reason);
+    if ("rejected" in ofAgent) return ofAgent;
+    const evacuates = isDrained(row.duty) ? row.evacuating : hasPlacements(world, id);
+    const limited = evacuates ? [events.AgentDrainLimited.of(id, { deadline: at + deadlineMs })] : [];
+    return { events: [...ofMember.events, ...ofAgent.events, ...limited] };
+  }),
+  commands.CompleteEvacuation.decidedBy((world, { id }) =>
+    isEvacuated(world, id) ? { events: [events.AgentEvacuated.of(id, {})] } : nothing,
+  ),
+  commands.UndrainAgent.decidedBy(
+    withRow((row, { id }) => {
+      if (row.revoked) return illegal(id, row, "it has to join again, with a new token");
+      if (row.duty === "on-duty") return nothing;
+      if (!isDrained(row.duty)) return illegal(id, row, "only a node that is draining or drained can be put back on duty");
+      return { events: [events.AgentDrainCancelled.of(id, {})] };
+    }),
+  ),
+  commands.ShutDownAgent.decidedBy(
+    withRow((row, { id, force = false, reason = "" }, world) => {
+      if (row.duty === "shutting-down") return nothing;
+      if (force && reason.trim() === "")
+        return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
+      const isActive = standingOf(row) === "active";
+      if (isActive && !force && row.duty !== "decommissioned")
+        return illegal(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
+      const refusal = isActive && !force ? volumeRefusal(id, volumesOn(world, id)) : null;
+      if (refusal !== null) return refusal;
+      const started = events.AgentShutdownStarted.of(id, { forced: force, reason });
+      return {
+        events: isActive && row.contact !== "lost" ? [started] : [started, events.AgentLeft.of(id, { confirmed: false })],
+      };
+    }),
+  ),
+  commands.RevokeAgent.decidedBy(
+    withRow((row, { id, reason = "" }) => (row.revoked ? nothing : { events: [events.AgentRevoked.of(id, { reason })] })),
+  ),
+  commands.ExpireAgent.decidedBy((world, { id }, { at }) => {
+    const row = world.get(agents, id)?.row;
+    if (row === undefined || at < (dueOf(row) ?? Infinity)) return nothing;
+    if (row.evacuating) return { events: [events.AgentEvacuated.of(id, {})] };
+    return { events: [row.left ? events.AgentForgotten.of(id, {}) : events.AgentLeft.of(id, { confirmed: false })] };
+  }),
+  commands.RecordAgentContact.decidedBy((world, { contact, names, asOf }) => ({
+    events: [...new Set(names)].flatMap((name) => {
+      const row = world.get(agents, name)?.row;
+      const isStep =
+        row !== undefined && isJudged(row) && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
+      return isStep ? [contactEvents[contact].of(name, {})] : [];
+    }),
+  })),
+];
+
+/** By name, because that noun builds on this one. */
+function drain(world: World, id: string, row: AgentRow, reason: string): Decision {
+  if (isDrained(row.duty)) return nothing;
+  if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
+  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
+}
+
+const hasPlacements = (world: World, id: string): boolean => world.countBy("placement", "node", id) > 0;
+
+export const isEvacuated = (world: World, id: string): boolean =>
+  world.get(agents, id)?.row.evacuating === true && !hasPlacements(world, id);
+
+/** For an agent that has not left. An agent speaks only for itself, and only until it is revoked. */
+function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: World) => Decision): Decide<C> {
+  return (world, command, context) => {
+    const { id } = command;
+    const row = world.get(agents, id)?.row;
+    if (row === undefined || row.left) {
+      const message = world.get(members, id) === undefined ? `there is no node ${id}` : `node ${id} is a member without an agent`;
+      return reject("not_found", message, "aether node list shows the nodes and their roles");
+    }
+    const { role, name } = context.actor;
+    if (role === "agent" && (name !== id || row.revoked))
+      return reject("forbidden", `agent ${name} may not speak for node ${id}`);
+    return rule(row, command, world);
+  };
+}
+
+/** The step of duty that a receipt proves. */
+function completed(id: string, row: AgentRow, { running, obeys }: events.Report): readonly DomainEvent[] {
+  if (running > 0 || obeys !== row.since.index) return [];
+  if (row.duty === "draining") return [events.AgentDrained.of(id, {})];
+  return row.duty === "shutting-down" ? [events.AgentLeft.of(id, { confirmed: true })] : [];
+}
+
+const illegal = (id: string, row: AgentRow, hint: string): Decision =>
+  reject("illegal_transition", `node ${id} is ${row.revoked ? "revoked" : dutyWord(row.duty)}`, hint);

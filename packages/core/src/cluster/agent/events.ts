@@ -1,0 +1,121 @@
+/** What happens to agents. */
+import * as Schema from "effect/Schema";
+import { TokenId } from "../agent-token/commands.ts";
+import { Sha256 } from "../agent-token/events.ts";
+import { Profile } from "../../kernel/labels.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, Index, text, Timestamp } from "../../kernel/fields.ts";
+import { reasonCharsMax } from "../member/events.ts";
+
+const first = { v: 1, level: 3 } as const;
+
+export const Reason = text(reasonCharsMax);
+export const Stamp = Schema.Struct({
+  epoch: Schema.Struct({ generation: Index, index: Index }),
+  boot: text(64),
+  sequence: Index,
+});
+const Things = Schema.Array(text(200)).check(Schema.isMaxLength(100));
+
+/** A warning of its log that still holds. `name` is the log's event. */
+export const AgentWarning = Schema.Struct({ name: text(40), why: text(200) });
+export type AgentWarning = typeof AgentWarning.Type;
+
+/** What an agent says of itself. */
+export const Report = Schema.Struct({
+  version: text(64),
+  level: Index,
+  /** How many things run on it. */
+  running: Index,
+  /** The first hundred that run and are not in its view. */
+  strays: Things,
+  /** The first hundred that need a higher level than it has. */
+  refused: Things,
+  /** Index of the entry that ordered the drain or shutdown which it carries out; null while it may carry work. */
+  obeys: Schema.NullOr(Index),
+  /** There while the states of its things have not all been recorded in this generation. */
+  partial: Schema.optionalKey(Schema.Literal(true)),
+  /** It runs no singleton unless this watchdog is armed. `virtual`: a hypervisor or the kernel can pause it. */
+  watchdog: Schema.optionalKey(Schema.Struct({ timeoutMs: between(1_000, 600_000), virtual: Schema.Boolean })),
+  /** From level 6 on: the IP address at which its workloads answer, unless that is loopback. */
+  host: Schema.optionalKey(text(64)),
+  /** From level 6 on. */
+  warnings: Schema.optionalKey(Schema.Array(AgentWarning).check(Schema.isMaxLength(16))),
+  /** From level 6 on, in a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
+  promotions: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),
+  ),
+});
+export type Report = typeof Report.Type;
+
+/** What a backup keeps of an agent. */
+export const Desired = Schema.Struct({
+  key: Schema.NullOr(Sha256),
+  profile: Profile,
+  duty: Schema.Literals(["on-duty", "drained", "gone"]),
+  reason: Reason,
+  revoked: Schema.Boolean,
+});
+export type Desired = typeof Desired.Type;
+
+/** The cluster's provider is to make a node of this name. */
+export const AgentExpected = defineEvent({ ...first, type: "AgentExpected", fields: {} });
+/** `key`: SHA-256 of its public key (DER). `address`: the IP address that it came from. */
+export const AgentJoined = defineEvent({
+  ...first,
+  type: "AgentJoined",
+  fields: { key: Sha256, token: TokenId, profile: Profile, address: text(64) },
+});
+export const AgentRestored = defineEvent({ ...first, type: "AgentRestored", fields: Desired.fields });
+export const AgentReported = defineEvent({ ...first, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
+/** The lease of the boot or box that had the name before has run out. */
+export const AgentHandedOver = defineEvent({ ...first, type: "AgentHandedOver", fields: {} });
+export const AgentAdmitted = defineEvent({ ...first, type: "AgentAdmitted", fields: {} });
+export const AgentLabelled = defineEvent({ ...first, type: "AgentLabelled", fields: { profile: Profile } });
+/** `evacuates`: it goes on carrying work while its instances are moved away, until `AgentEvacuated`. */
+export const AgentDrainStarted = defineEvent({
+  ...first,
+  type: "AgentDrainStarted",
+  fields: { reason: Reason, evacuates: Schema.optionalKey(Schema.Boolean) },
+});
+/** At this time its evacuation ends, and the agent stops what still runs. */
+export const AgentDrainLimited = defineEvent({ type: "AgentDrainLimited", v: 1, level: 6, fields: { deadline: Timestamp } });
+export const AgentEvacuated = defineEvent({ ...first, type: "AgentEvacuated", fields: {} });
+export const AgentDrained = defineEvent({ ...first, type: "AgentDrained", fields: {} });
+export const AgentDrainCancelled = defineEvent({ ...first, type: "AgentDrainCancelled", fields: {} });
+export const AgentShutdownStarted = defineEvent({
+  ...first,
+  type: "AgentShutdownStarted",
+  fields: { forced: Schema.Boolean, reason: Reason },
+});
+/** `confirmed`: it said itself that nothing runs on it. */
+export const AgentLeft = defineEvent({ ...first, type: "AgentLeft", fields: { confirmed: Schema.Boolean } });
+export const AgentRevoked = defineEvent({ ...first, type: "AgentRevoked", fields: { reason: Reason } });
+export const AgentForgotten = defineEvent({ ...first, type: "AgentForgotten", fields: {} });
+export const AgentSuspected = defineEvent({ ...first, type: "AgentSuspected", fields: {} });
+/** It holds no lease, and gets none before it has returned. */
+export const AgentLost = defineEvent({ ...first, type: "AgentLost", fields: {} });
+export const AgentReturned = defineEvent({ ...first, type: "AgentReturned", fields: {} });
+
+export const agentEvents = [
+  AgentExpected,
+  AgentJoined,
+  AgentRestored,
+  AgentReported,
+  AgentHandedOver,
+  AgentAdmitted,
+  AgentLabelled,
+  AgentDrainStarted,
+  AgentDrainLimited,
+  AgentEvacuated,
+  AgentDrained,
+  AgentDrainCancelled,
+  AgentShutdownStarted,
+  AgentLeft,
+  AgentRevoked,
+  AgentForgotten,
+  AgentSuspected,
+  AgentLost,
+  AgentReturned,
+];
+export type AgentEvent = EventOf<(typeof agentEvents)[number]>;

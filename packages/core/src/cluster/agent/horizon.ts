@@ -1,0 +1,40 @@
+/** Which node may route by the oldest view. Agents free ports by it (docs/internals/routing.md, "Held ports"). */
+import type { Horizon } from "../agent-protocol/frames.ts";
+import type { World } from "../../kernel/world.ts";
+import { agents, type AgentRow } from "./state.ts";
+
+/** Of the nodes that may still route, the one that was lost first. `index`: of the entry that says so. */
+export function firstLost(world: World): Horizon["lost"] {
+  const [first] = world.by(agents, "has", "stale-routes").toSorted((a, b) => a.row.contactIndex - b.row.contactIndex);
+  return first && { node: first.id, index: first.row.contactIndex };
+}
+
+/** Whether every node that can have an instance in a route holds its ports back. Until then a proxy ends with its lease. */
+export const arePortsHeld = (world: World): boolean => world.countBy(agents, "has", "no-port-holds") === 0;
+
+/**
+ * The lost node that may still send another box's traffic to this node's IP address, if any. That box's port holds have ended with it, and
+ * nobody knows which ports they were. So the node gets no new work until the lost one is back or gone.
+ */
+export function staleRouterTo(world: World, name: string): string | undefined {
+  const own = world.get(agents, name)?.row;
+  const host = own?.report?.state.host;
+  if (own === undefined || host === undefined || world.countBy(agents, "has", "stale-routes") === 0) return undefined;
+  for (const { id, row } of world.by(agents, "host", host)) {
+    const former = row.formerHosts?.find((one) => one.host === host)?.index ?? 0;
+    // A box holds its own ports, whatever its address.
+    const until = id !== name ? Math.max(former, heldUntil(row, host, own)) : former <= own.incarnation ? former : 0;
+    const routers = until === 0 ? [] : world.by(agents, "has", "stale-routes");
+    const [router] = routers.flatMap((one) => (one.id !== id && one.row.contactIndex <= until ? one.id : [])).toSorted();
+    if (router !== undefined) return router;
+  }
+  return undefined;
+}
+
+/** Until which entry routes may have named `row` at its present address. 0 for a neighbour on one computer: agents there share their claims. */
+function heldUntil(row: AgentRow, host: string, successor: AgentRow): number {
+  if (row.report?.state.host !== host) return 0;
+  if (row.left) return row.since.index;
+  const arrival = Math.max(successor.incarnation, successor.formerHosts?.at(-1)?.index ?? 0);
+  return row.contact === "lost" && row.contactIndex <= arrival ? arrival : 0;
+}

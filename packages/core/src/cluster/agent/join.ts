@@ -1,0 +1,102 @@
+/** The rules of how agents come: by a token, or expected by `cluster scale --agents`. */
+import { tokenIdOf } from "../agent-protocol/token.ts";
+import { usableToken } from "../agent-token/decide.ts";
+import { AgentTokenUsed } from "../agent-token/events.ts";
+import { tokens } from "../agent-token/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { hasSingleton, singletonRefusal, stayRefusal, volumeRefusal, volumesOn } from "../member/holdings.ts";
+import { members } from "../member/state.ts";
+import { JoinAgent, ScaleAgents } from "./commands.ts";
+import { AgentExpected, AgentJoined } from "./events.ts";
+import { agents, isMemberName, standingOf, type AgentRow } from "./state.ts";
+
+export const agentsMax = 50_000;
+
+export interface ScaleAgentsAnswer {
+  readonly count: number;
+  /** Those that have not joined, those of an earlier run included. */
+  readonly expected: readonly string[];
+  /** Those to shut down: all that are revoked or leaving; beyond the count first the ones that do no work, then the highest numbers. */
+  readonly surplus: readonly string[];
+}
+
+export const joinRules = [
+  JoinAgent.decidedBy((world, { id, hash, key, address }, { at }) => {
+    const tokenId = tokenIdOf(hash);
+    const known = world.get(tokens, tokenId)?.row;
+    const name = known?.name ?? id;
+    const row = world.get(agents, name)?.row;
+    // The box that did not hear the answer holds the key already.
+    if (known?.hash === hash && row?.key === key && standingOf(row) === "active") return { events: [], answer: { name } };
+    const token = usableToken(world, hash, at);
+    if ("rejected" in token) return token;
+    if (row?.key === key)
+      return reject("conflict", `this key of ${name} is no longer accepted`, "start over: aether agent leave --force");
+    if (token.name !== null && isWithdrawn(world, name, tokenId))
+      return reject(
+        "conflict",
+        `the cluster no longer expects ${name}`,
+        "ask an operator for a new token: aether agent token create",
+      );
+    const refusal = nameRefusal(world, name, row, token.name !== null) ?? tooMany(world, 1);
+    if (refusal !== null) return refusal;
+    const joined = AgentJoined.of(name, { key, token: tokenId, profile: token.profile, address });
+    return { events: [joined, AgentTokenUsed.of(tokenId, { node: name })], answer: { name } };
+  }),
+  ScaleAgents.decidedBy((world, { count }) => {
+    const all = world
+      .by(agents, "managed", "staying")
+      .map(({ id, row }) => ({ id, row, bound: volumeRefusal(id, volumesOn(world, id)) ?? stayRefusal(world, id) }))
+      .toSorted(
+        (a, b) => Number(b.bound !== null) - Number(a.bound !== null) || worth(b.row) - worth(a.row) || a.id.length - b.id.length,
+      );
+    for (const { id, row, bound } of all.slice(count)) {
+      const refusal = bound ?? (row.contact === "lost" && hasSingleton(world, id) ? singletonRefusal(id) : null);
+      if (refusal !== null) return refusal;
+    }
+    const fresh = freshNames(world, count - all.length);
+    const answer: ScaleAgentsAnswer = {
+      count,
+      expected: [...all.slice(0, count).flatMap(({ id, row }) => (standingOf(row) === "expected" ? [id] : [])), ...fresh],
+      surplus: [...world.by(agents, "managed", "leaving"), ...all.slice(count)].map(({ id }) => id),
+    };
+    return tooMany(world, fresh.length) ?? { events: fresh.map((name) => AgentExpected.of(name, {})), answer };
+  }),
+];
+
+function nameRefusal(world: World, name: string, row: AgentRow | undefined, isNamedByToken: boolean): Rejection | null {
+  if (row !== undefined && standingOf(row) === "active") {
+    const hint = `choose another name with --name; if this box replaces it, first: aether node revoke ${name}`;
+    return reject("conflict", `there is a node ${name} already`, hint);
+  }
+  const isReserved =
+    isMemberName(name) || world.get(members, name) !== undefined || (row !== undefined && row.managed && !row.left);
+  if (!isReserved || isNamedByToken) return null;
+  const hint = `choose another name with --name, or use a token made for it: aether agent token create --name ${name}`;
+  return reject("conflict", `the name ${name} is reserved for the cluster's own nodes`, hint);
+}
+
+/** A machine that is about to be removed must not come back as a box that nobody manages. */
+function isWithdrawn(world: World, name: string, tokenId: string): boolean {
+  const agent = world.get(agents, name);
+  if (agent === undefined || !agent.row.managed || !(agent.row.left || agent.row.revoked)) return false;
+  return (world.get(tokens, tokenId)?.index ?? 0) < agent.index;
+}
+
+function tooMany(world: World, more: number): Rejection | null {
+  if (world.count(agents) - world.countBy(agents, "standing", "left") + more <= agentsMax) return null;
+  return reject("too_many", `a cluster has at most ${agentsMax} agents`, "remove those that are gone: aether node shutdown NODE");
+}
+
+const worth = (row: AgentRow): number =>
+  standingOf(row) === "active" ? 1 + Number(row.duty === "on-duty") + 2 * Number(row.contact === "reachable") : 0;
+
+/** a1, a2, …: the lowest that no row has. The machine of one that left may still be on its way out. */
+function freshNames(world: World, count: number): readonly string[] {
+  const names: string[] = [];
+  for (let n = 1; names.length < count; n++) {
+    if (world.get(agents, `a${n}`) === undefined && world.get(members, `a${n}`) === undefined) names.push(`a${n}`);
+  }
+  return names;
+}

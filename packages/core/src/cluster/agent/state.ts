@@ -1,0 +1,208 @@
+/** An agent: a name bound to a key. */
+import { stopMs } from "../agent-protocol/times.ts";
+import { defaultProfile, type Profile } from "../../kernel/labels.ts";
+import type { EventContext } from "../../kernel/event.ts";
+import type { Stamp } from "../../kernel/view.ts";
+import type { Table } from "../../kernel/world.ts";
+import type { Contact, Duty } from "../member/transitions.ts";
+import type { AgentEvent, Report } from "./events.ts";
+import { agentTransitions, allows, type DutyEvent } from "./transitions.ts";
+
+export interface AgentRow {
+  /** SHA-256 of its public key; null while it is expected. */
+  readonly key: string | null;
+  /** Index of the entry that gave the name to this key. A box that replaces another has a higher one. */
+  readonly incarnation: number;
+  /** Id of the token that it joined with, and the IP address that it came from. */
+  readonly token: string | null;
+  readonly address: string | null;
+  /** Made by the cluster's provider, for `cluster scale --agents`. */
+  readonly managed: boolean;
+  readonly profile: Profile;
+  readonly duty: Duty;
+  /** It drains, and still has instances. */
+  readonly evacuating: boolean;
+  /** When the evacuation ends, whatever still runs. */
+  readonly deadline?: number;
+  /** The entry that ordered this duty. */
+  readonly since: { readonly index: number; readonly at: number };
+  /** Why it is drained, shut down or revoked. */
+  readonly reason: string;
+  readonly left: boolean;
+  /** It has left, and said itself that nothing runs on it. */
+  readonly vacated: boolean;
+  readonly revoked: boolean;
+  readonly contact: Contact;
+  readonly contactIndex: number;
+  readonly report: { readonly stamp: Stamp; readonly state: Report } | null;
+  /** While another boot or box may still hold the lease of this name: index of the entry with which it lost the name. */
+  readonly handover: number | null;
+  /** The last IP addresses that workloads of this name answered at, each with the entry from which they no longer do. Level 6. */
+  readonly formerHosts?: readonly { readonly host: string; readonly index: number }[];
+}
+
+export type Standing = "expected" | "active" | "revoked" | "left";
+
+export function standingOf(row: AgentRow): Standing {
+  if (row.left) return "left";
+  if (row.revoked) return "revoked";
+  return row.key === null ? "expected" : "active";
+}
+
+/** While the row of an agent that left is there, a restore cannot bring its key back. */
+const leftKeptMs = 366 * 86_400_000;
+
+export const dueOf = ({ duty, since, left, deadline }: AgentRow): number | null =>
+  duty === "shutting-down" ? since.at + (left ? leftKeptMs : stopMs) : (deadline ?? null);
+
+/** Whether the leader listens for it. Also for one that is revoked or was thrown out: `lost` says that its lease is over. */
+export const isJudged = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
+
+/** It has left, and holds no lease any more. */
+export const isGone = ({ left, vacated, contact }: AgentRow): boolean => left && (vacated || contact === "lost");
+
+/** The generation in which it has said all that runs on it, or 0. */
+export const reportedIn = ({ report }: Pick<AgentRow, "report">): number =>
+  report === null || report.state.partial ? 0 : report.stamp.epoch.generation;
+
+const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (standingOf(row) === "active" ? [key(row)] : []);
+
+/** Members are called n1, n2, …, also those to come. */
+export const isMemberName = (name: string): boolean => /^n\d+$/.test(name);
+
+function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): readonly string[] {
+  if (left) return [];
+  if (!managed) return isMemberName(id) ? ["member"] : [];
+  return [revoked || duty === "shutting-down" ? "leaving" : "staying"];
+}
+
+/** From this level on an agent holds back the ports that its workloads have given up. */
+export const portHoldsLevel = 6;
+
+/**
+ * A lost node may serve by its last view, also after it was switched off and on. That ends only by an operator's word that it is gone.
+ * A drained one has said that it runs nothing.
+ */
+function routingKeys(row: AgentRow): readonly string[] {
+  if (standingOf(row) !== "active" || row.duty === "decommissioned") return [];
+  if (row.contact === "lost") return ["stale-routes"];
+  return row.report !== null && row.report.state.level < portHoldsLevel ? ["no-port-holds"] : [];
+}
+
+export const agents: Table<
+  AgentRow,
+  "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has" | "promoted" | "host"
+> = {
+  name: "agent",
+  indexes: {
+    standing: (row) => [standingOf(row)],
+    contact: ifActive((row) => row.contact),
+    silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
+    generation: ifActive((row) => String(reportedIn(row))),
+    managed: managedKeys,
+    bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
+    host: ({ report, formerHosts = [] }) => [...new Set([report?.state.host ?? [], formerHosts.map(({ host }) => host)].flat())],
+    promoted: (row) =>
+      standingOf(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
+    has: (row) => [
+      ...(row.evacuating ? ["evacuation"] : []),
+      ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+      ...routingKeys(row),
+    ],
+  },
+  due: dueOf,
+};
+
+const restoredDuty = { "on-duty": "on-duty", drained: "draining", gone: "shutting-down" } as const;
+const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentReturned: "reachable" } as const;
+
+/** Throws on an event that the transition table does not allow: decide must not have made it. */
+export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, context: EventContext): AgentRow | undefined {
+  if (event.type === "AgentExpected") return { ...fresh(row, context), managed: true };
+  if (event.type === "AgentJoined") {
+    const { key, token, profile, address } = event;
+    return { ...fresh(row, context), key, token, profile, address, managed: row !== undefined && row.managed && !row.left };
+  }
+  if (event.type === "AgentRestored") {
+    const { key, profile, duty, reason, revoked } = event;
+    return { ...fresh(row, context), key, profile, duty: restoredDuty[duty], reason, revoked, left: duty === "gone" };
+  }
+  if (row === undefined) throw new Error(`${event.type} of agent ${event.id}, which does not exist`);
+  const since = { index: context.index, at: context.at };
+  switch (event.type) {
+    case "AgentReported": {
+      const handover = takesLease(row, event.stamp.boot) ? context.index : row.handover;
+      const moved = event.state.host === row.report?.state.host ? {} : givenUp(row, context.index);
+      return { ...row, ...moved, report: { stamp: event.stamp, state: event.state }, handover };
+    }
+    case "AgentHandedOver":
+      return { ...row, handover: null };
+    case "AgentLabelled":
+      return { ...row, profile: event.profile };
+    case "AgentAdmitted":
+      return { ...step(row, event.type), contact: row.contact === "unknown" ? "reachable" : row.contact };
+    case "AgentDrainStarted":
+      return { ...step(row, event.type), since, reason: event.reason, evacuating: event.evacuates === true };
+    case "AgentDrainLimited":
+      return { ...row, deadline: event.deadline };
+    case "AgentEvacuated":
+      return evacuated(row);
+    case "AgentShutdownStarted":
+      return { ...step(row, event.type), since, reason: event.reason };
+    case "AgentDrained":
+      return step(row, event.type);
+    case "AgentDrainCancelled":
+      return { ...step(row, event.type), since, reason: "" };
+    case "AgentLeft":
+      return { ...step(row, event.type), left: true, vacated: event.confirmed };
+    case "AgentRevoked":
+      return { ...row, revoked: true, reason: event.reason };
+    case "AgentSuspected":
+    case "AgentLost":
+    case "AgentReturned":
+      return { ...row, contact: contactAfter[event.type], contactIndex: context.index };
+    case "AgentForgotten":
+      return undefined;
+  }
+}
+
+function step(row: AgentRow, event: DutyEvent): AgentRow {
+  if (!allows(row.duty, event)) throw new Error(`${event} is not legal for an agent that is ${row.duty}`);
+  return { ...evacuated(row), duty: agentTransitions[event].to };
+}
+
+const evacuated = ({ deadline: _deadline, ...row }: AgentRow): AgentRow => ({ ...row, evacuating: false });
+
+/** Whether giving the name to this boot takes it from one that may hold a lease. */
+export const takesLease = (row: AgentRow, boot: string | null): boolean =>
+  row.report !== null && row.report.stamp.boot !== boot && row.contact !== "lost";
+
+const formerHostsMax = 4;
+
+/** Nothing for a row that has never had an address, so that events from before level 6 make the same rows. */
+function givenUp({ report, formerHosts }: AgentRow, index: number): Pick<AgentRow, "formerHosts"> {
+  const host = report?.state.host;
+  if (host === undefined) return formerHosts === undefined ? {} : { formerHosts };
+  return { formerHosts: [...(formerHosts ?? []).filter((one) => one.host !== host), { host, index }].slice(-formerHostsMax) };
+}
+
+const fresh = (before: AgentRow | undefined, { index, at }: EventContext): AgentRow => ({
+  key: null,
+  incarnation: index,
+  token: null,
+  address: null,
+  managed: false,
+  profile: defaultProfile,
+  duty: "joining",
+  evacuating: false,
+  since: { index, at },
+  reason: "",
+  left: false,
+  vacated: false,
+  revoked: false,
+  contact: "unknown",
+  contactIndex: index,
+  report: null,
+  handover: before !== undefined && takesLease(before, null) ? index : (before?.handover ?? null),
+  ...(before && givenUp(before, before.left ? before.since.index : index)),
+});

@@ -1,0 +1,41 @@
+/** What an agent is told of itself. */
+import type { Profile } from "../../kernel/labels.ts";
+import type { NounView } from "../../kernel/view.ts";
+import type { Duty } from "../member/transitions.ts";
+import { ReportAgent } from "./commands.ts";
+import type { Report } from "./events.ts";
+import type { AgentRow } from "./state.ts";
+
+export interface OwnView extends Profile {
+  readonly duty: Duty;
+  /** False when all work is to end. */
+  readonly carries: boolean;
+  /** Index of the entry that ordered the duty. */
+  readonly since: number;
+  /** The boot that gets the lease. */
+  readonly boot: string | null;
+  /** From level 6 on: the boot before may still work; a boot has found that another one runs beside it. */
+  readonly handover?: true;
+  readonly shared?: true;
+  /** As the cluster has recorded it. A fence may rely on it. */
+  readonly watchdog?: Report["watchdog"];
+}
+
+export const nameShared = "name-shared";
+export const isNameShared = (state: Report | undefined): boolean =>
+  state?.warnings?.some(({ name }) => name === nameShared) === true;
+
+export const agentView: NounView<AgentRow> = {
+  to: "self",
+  render: ({ profile, duty, evacuating, since, report, handover }, level): OwnView => ({
+    ...profile,
+    duty,
+    carries: duty === "joining" || duty === "on-duty" || evacuating,
+    since: since.index,
+    boot: report?.stamp.boot ?? null,
+    ...(level >= 6 && handover !== null && { handover: true }),
+    ...(level >= 6 && isNameShared(report?.state) && { shared: true }),
+    ...(report?.state.watchdog && { watchdog: report.state.watchdog }),
+  }),
+  receipt: ReportAgent.type,
+};

@@ -1,0 +1,69 @@
+import { post, type Condition } from "../../kernel/condition.ts";
+import { theCluster } from "../cluster/state.ts";
+import type { BackupRow } from "./state.ts";
+
+const reason = ({ why, hint }: { readonly why: string; readonly hint: string }): string =>
+  hint === "" ? why : `${why} (${hint})`;
+
+export const backupConditions: readonly Condition<BackupRow>[] = [
+  {
+    name: "backup-failing",
+    about: "the cluster's backups fail",
+    severity: "critical",
+    forMs: 300_000,
+    check: ({ failed }) =>
+      failed && {
+        summary: `backups fail: ${reason(failed)}`,
+        next: { when: "mend it, then", command: "aether backup trigger" },
+        needsPerson: true,
+        action: post("Back up now", "/v1/backups", {}),
+      },
+  },
+  {
+    name: "backup-not-pushed",
+    about: "backups do not reach the remote",
+    severity: "warning",
+    forMs: 900_000,
+    wokenBy: { cluster: (_world, name) => [name] },
+    check({ pushFailed }, _name, world) {
+      const cluster = theCluster(world)?.row;
+      // The failure stays in the row when the remote is taken out of the configuration.
+      const { backup } = (cluster?.configuration ?? {}) as { readonly backup?: { readonly remote?: unknown } };
+      if (pushFailed === null || ((cluster?.configurationIndex ?? 0) > pushFailed.index && backup?.remote == null)) return null;
+      return {
+        summary: `backups are not pushed: ${reason(pushFailed)}`,
+        next: { when: "mend it, then", command: "aether backup push" },
+        needsPerson: true,
+        action: post("Push now", "/v1/backups/push", {}),
+      };
+    },
+  },
+  {
+    name: "artifact-not-at-remote",
+    about: "the bytes of artifacts do not reach the backups' remote",
+    severity: "warning",
+    forMs: 900_000,
+    check: ({ artifactsFault }) =>
+      artifactsFault === undefined
+        ? null
+        : {
+            summary: `a cluster made from the remote would lack artifacts: ${artifactsFault}`,
+            next: { when: "mend the remote, or delete the artifact; see", command: "aether artifact list" },
+            needsPerson: true,
+          },
+  },
+  {
+    name: "drill-failed",
+    about: "the last drill could not restore a backup",
+    severity: "warning",
+    forMs: 0,
+    check: ({ drill }) =>
+      drill === null || drill.sound
+        ? null
+        : {
+            summary: `the last drill has failed: ${drill.why}`,
+            next: { when: "mend it, then", command: "aether backup drill" },
+            needsPerson: true,
+          },
+  },
+];

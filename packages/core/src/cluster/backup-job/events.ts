@@ -1,0 +1,86 @@
+/** What happens to the cluster's backups: asked for, written or not, pushed or not, proved by a drill. */
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { hex, Index, NodeName, diagnostic, text } from "../../kernel/fields.ts";
+
+/** A commit's name in the backups' repository. */
+export const CommitId = hex(40, 40);
+export const holdersMax = 64;
+export const whyCharsMax = 1_024;
+
+/** A backup is wanted that holds all that was there at this entry. `by` is "role:name". */
+export const BackupRequested = defineEvent({
+  type: "BackupRequested",
+  v: 1,
+  level: 1,
+  fields: { by: text(256), cause: text(128) },
+});
+
+export const recorded = {
+  commit: CommitId,
+  /** The commit holds what was wanted at this index. */
+  upTo: Index,
+  tookMs: Index,
+  /** What the backup added to the repository; 0 when the commit was there already. */
+  bytes: Index,
+  /** In the commit. */
+  things: Index,
+  /** Things that differ from the commit before. */
+  changed: Index,
+  /** Nodes whose disks hold the commit, as far as was waited for. */
+  holders: Schema.Array(NodeName).check(Schema.isMaxLength(holdersMax, { expected: `at most ${holdersMax} nodes` })),
+  /** What was not as it should be though the backup was written; "" when nothing. */
+  note: diagnostic(whyCharsMax),
+} as const;
+/** The receipt of everything asked for up to `upTo`. */
+export const BackupRecorded = defineEvent({ type: "BackupRecorded", v: 1, level: 1, fields: recorded });
+
+export const failed = { why: diagnostic(whyCharsMax), hint: diagnostic(whyCharsMax) } as const;
+/** What was asked for was tried and not done. It is tried again, as a request of its own. */
+export const BackupFailed = defineEvent({ type: "BackupFailed", v: 1, level: 1, fields: failed });
+
+export const pushed = { commit: CommitId, remote: diagnostic(1_024) } as const;
+export const BackupPushed = defineEvent({ type: "BackupPushed", v: 1, level: 1, fields: pushed });
+/** The same where the remote lacks what our history was cut from: there the commit has other ancestors, and so another name, `as`. */
+export const BackupPushedAs = defineEvent({ type: "BackupPushedAs", v: 1, level: 2, fields: { ...pushed, as: CommitId } });
+
+export const pushFailed = {
+  commit: CommitId,
+  remote: diagnostic(1_024),
+  why: diagnostic(whyCharsMax),
+  hint: diagnostic(whyCharsMax),
+} as const;
+/** Recorded once for each new reason; it is tried on. */
+export const BackupPushFailed = defineEvent({ type: "BackupPushFailed", v: 1, level: 1, fields: pushFailed });
+
+export const artifactCopies = { why: diagnostic(whyCharsMax) } as const;
+/** Copies of artifacts to the remote have begun to fail, or with "" have ceased to. */
+export const BackupArtifactsChecked = defineEvent({ type: "BackupArtifactsChecked", v: 1, level: 6, fields: artifactCopies });
+
+export const drill = {
+  commit: CommitId,
+  /** The restored world wants the same, byte for byte, as the commit's manifest says. */
+  sound: Schema.Boolean,
+  things: Index,
+  tookMs: Index,
+  /** What was found; "" when all is as it should be. */
+  why: diagnostic(whyCharsMax),
+} as const;
+export const BackupDrillRecorded = defineEvent({
+  type: "BackupDrillRecorded",
+  v: 1,
+  level: 1,
+  fields: { ...drill, by: text(256) },
+});
+
+export const backupEvents = [
+  BackupRequested,
+  BackupRecorded,
+  BackupFailed,
+  BackupPushed,
+  BackupPushedAs,
+  BackupPushFailed,
+  BackupArtifactsChecked,
+  BackupDrillRecorded,
+];
+export type BackupEvent = EventOf<(typeof backupEvents)[number]>;

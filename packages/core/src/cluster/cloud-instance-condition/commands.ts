@@ -1,0 +1,22 @@
+/** What the leader reports of the instances as a whole. The id is the cluster's name. */
+import { defineCommand } from "../../kernel/define.ts";
+import { ClusterName } from "../../kernel/fields.ts";
+import { ConditionArea, reconciled, targetsWanted, conditionFields } from "./events.ts";
+
+const member = { roles: ["member"], id: ClusterName } as const;
+
+export const RaiseInstanceCondition = defineCommand({
+  ...member,
+  type: "RaiseInstanceCondition",
+  formerly: { type: "RecordTrouble", until: 3 },
+  fields: conditionFields,
+});
+export const ResolveInstanceCondition = defineCommand({
+  ...member,
+  type: "ResolveInstanceCondition",
+  formerly: { type: "MendTrouble", until: 3 },
+  fields: { area: ConditionArea },
+});
+export const WantTargets = defineCommand({ ...member, type: "WantTargets", fields: targetsWanted });
+/** Refused: `stale` when others are wanted by now. */
+export const RecordTargets = defineCommand({ ...member, type: "RecordTargets", fields: reconciled });

@@ -1,0 +1,61 @@
+/** The rules of conditions and targets: what is known is not said again, and a receipt is for the newest intent. */
+import { clusters } from "../cluster/state.ts";
+import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { conditionsOf } from "./state.ts";
+
+const nothing: Decision = { events: [] };
+
+function elsewhere(world: World, id: string): Rejection | null {
+  if (world.get(clusters, id) !== undefined) return null;
+  return reject("not_found", `there is no cluster ${id} here`, "the id of its fleet is the cluster's name");
+}
+
+/** The vendor's name of a request is another each time: it alone makes no new condition. */
+export function decideRaiseCondition(world: World, command: typeof commands.RaiseInstanceCondition.Type): Decision {
+  const wrong = elsewhere(world, command.id);
+  if (wrong !== null) return wrong;
+  const { id, area, tag, code, requestId, message } = command;
+  const known = conditionsOf(world).troubles.find((one) => one.area === area);
+  if (known !== undefined && known.tag === tag && known.code === code) return nothing;
+  return { events: [events.InstanceConditionRaised.of(id, { area, tag, code, requestId, message })] };
+}
+
+export function decideResolveCondition(world: World, { id, area }: typeof commands.ResolveInstanceCondition.Type): Decision {
+  const wrong = elsewhere(world, id);
+  if (wrong !== null) return wrong;
+  if (!conditionsOf(world).troubles.some((one) => one.area === area)) return nothing;
+  return { events: [events.InstanceConditionResolved.of(id, { area })] };
+}
+
+export function decideTargets(world: World, { id, balancer, targets }: typeof commands.WantTargets.Type): Decision {
+  const wrong = elsewhere(world, id);
+  if (wrong !== null) return wrong;
+  const sorted = targets.toSorted((a, b) => (a.node < b.node ? -1 : 1)).map(({ node, instance }) => ({ node, instance }));
+  const now = conditionsOf(world).targets;
+  const isSame = now !== null && now.balancer === balancer && JSON.stringify(now.targets) === JSON.stringify(sorted);
+  if (isSame && now.done === null) return nothing;
+  return { events: [events.TargetsWanted.of(id, { balancer, targets: sorted })] };
+}
+
+export function decideRecordTargets(world: World, { id, request, added, removed }: typeof commands.RecordTargets.Type): Decision {
+  const wrong = elsewhere(world, id);
+  if (wrong !== null) return wrong;
+  const now = conditionsOf(world).targets;
+  if (now === null || now.index !== request)
+    return reject(
+      "stale",
+      `the targets were wanted at ${now?.index ?? "no entry"}, not at ${request}`,
+      "read the fleet's row again",
+    );
+  return now.done === null ? { events: [events.TargetsReconciled.of(id, { request, added, removed })] } : nothing;
+}
+
+export const conditionRules = [
+  commands.RaiseInstanceCondition.decidedBy(decideRaiseCondition),
+  commands.ResolveInstanceCondition.decidedBy(decideResolveCondition),
+  commands.WantTargets.decidedBy(decideTargets),
+  commands.RecordTargets.decidedBy(decideRecordTargets),
+];

@@ -1,0 +1,29 @@
+/** What is said of machines: intents and receipts of the leader, what bootstrap hands over, and an operator's "try again". */
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { Address, between, NodeName, diagnostic, text } from "../../kernel/fields.ts";
+import { adopted, attemptMax, refused, wanted } from "./events.ts";
+
+const member = { roles: ["member"], id: NodeName } as const;
+const operator = { roles: ["operator"], id: NodeName } as const;
+const attempt = between(1, attemptMax);
+const instance = text(512);
+const why = diagnostic(512);
+const Step = Schema.Literals(["accepted", "running", "enrolled"]).annotate({ expected: "accepted, running or enrolled" });
+
+/** Refused: `stale` (one may live, or the attempt is not the next), `conflict` (it waits for an operator, or is on its way out). */
+export const WantInstance = defineCommand({ ...member, type: "WantInstance", fields: wanted });
+/** Refused: `conflict` when the leader has made another since. */
+export const AdoptInstance = defineCommand({ ...operator, type: "AdoptInstance", fields: adopted });
+export const RecordInstance = defineCommand({
+  ...member,
+  type: "RecordInstance",
+  fields: { attempt, step: Step, instance, address: Schema.optional(Address) },
+});
+/** Only when the vendor has surely made none. */
+export const RefuseInstance = defineCommand({ ...member, type: "RefuseInstance", fields: refused });
+export const RetryInstance = defineCommand({ ...operator, type: "RetryInstance", fields: {} });
+export const StopInstance = defineCommand({ ...member, type: "StopInstance", fields: { attempt, why } });
+export const RecordStopped = defineCommand({ ...member, type: "RecordStopped", fields: { attempt } });
+export const RemoveInstance = defineCommand({ ...member, type: "RemoveInstance", fields: { attempt, instance, why } });
+export const RecordGone = defineCommand({ ...member, type: "RecordGone", fields: { attempt, how: diagnostic(512) } });

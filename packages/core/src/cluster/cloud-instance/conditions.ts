@@ -1,0 +1,21 @@
+import type { Condition } from "../../kernel/condition.ts";
+import { waits, type InstanceRow } from "./state.ts";
+
+export const instanceHeld: Condition<InstanceRow> = {
+  name: "cloud-machine-missing",
+  about: "the cloud gives no machine for a node that is wanted",
+  severity: "warning",
+  forMs: 0,
+  recheckMs: 30_000,
+  check(row, node, world) {
+    const isWanted = world.get<{ left: boolean }>(row.agent === undefined ? "node" : "agent", node)?.row.left === false;
+    if (!isWanted || row.state === "running") return null;
+    // While other places are tried, nothing is known yet.
+    if (!row.held) return waits(row) ? "unknown" : null;
+    return {
+      summary: `no machine for ${node}: ${row.fault?.message ?? row.why}`,
+      next: { when: "mend it, then", command: `aether node retry ${node}` },
+      needsPerson: true,
+    };
+  },
+};

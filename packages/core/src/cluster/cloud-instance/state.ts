@@ -1,0 +1,154 @@
+/** The machine of a node in a cloud: what was wanted of the vendor and what was seen. The id is the node's name. */
+import type { EventContext } from "../../kernel/event.ts";
+import type { Provider } from "../../kernel/grammar.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import type { AgentJoin, InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
+import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
+
+/** A place that had no room. */
+export interface Tried {
+  readonly zone: string;
+  readonly size: string;
+  /** The vendor's own word. */
+  readonly code: string;
+}
+
+export interface InstanceFault {
+  readonly tag: string;
+  readonly code: string;
+  readonly requestId: string;
+  readonly message: string;
+  /** Of the entry that recorded it. */
+  readonly index: number;
+  readonly at: number;
+}
+
+export interface InstanceRow {
+  readonly node: string;
+  readonly provider: Provider;
+  /** The newest; rows stay when the machine is gone, because this only grows. */
+  readonly attempt: number;
+  /** "" where the region has only one place. */
+  readonly zone: string;
+  readonly size: string;
+  readonly state: InstanceState;
+  /** The vendor's name of it; null until it has told one. */
+  readonly id: string | null;
+  readonly address: string | null;
+  /** Digest of what was asked for; "" for one that bootstrap made. */
+  readonly spec: string;
+  /** Why it is there, or goes. */
+  readonly why: string;
+  /** When it came into this state, Unix milliseconds. */
+  readonly since: number;
+  /** Places without room since the last that had some, or since all were tried; at most {@link triedMax}. */
+  readonly tried: readonly Tried[];
+  /** Failed attempts: those in a row after which the node has still never joined. */
+  readonly fruitless: number;
+  /** Why the vendor made none; null once another attempt is wanted. */
+  readonly fault: InstanceFault | null;
+  /** It needs an operator: nothing is tried until one says so. */
+  readonly held: boolean;
+  /** Absent from the machines of members. */
+  readonly agent?: AgentJoin;
+}
+
+/** `zone` and `agentZone` find the machines of members and of agents that may exist: each kind is spread by itself. */
+export const instances: Table<InstanceRow, "zone" | "agentZone" | "state" | "vendorId"> = {
+  name: "instance",
+  indexes: {
+    zone: (row) => (mayLive(row.state) && row.agent === undefined ? [row.zone] : []),
+    agentZone: (row) => (mayLive(row.state) && row.agent !== undefined ? [row.zone] : []),
+    state: (row) => [row.state],
+    vendorId: (row) => (row.id === null ? [] : [row.id]),
+  },
+};
+
+/** How `why` begins when a recovery gave the machine up without deleting it. It is stored in logs. */
+export const releasedByRecovery = "let go: the cluster was recovered";
+
+/** The `why` of a machine that has served, and so is no failed attempt. */
+export const removedForHealing = "its node was lost and is fenced";
+
+/** The agents whose machines a recovery gave up. The log does not learn when somebody deletes them. */
+export const releasedAgentMachines = (world: World): readonly string[] =>
+  world
+    .by(instances, "state", "gone")
+    .flatMap(({ id, row }) => (row.agent !== undefined && row.why.startsWith(releasedByRecovery) ? [id] : []));
+
+export const triedMax = 64;
+/** So many attempts may come to nothing before an operator is waited for. */
+export const failedAttemptsMax = 3;
+
+/** Whether the leader tries nothing until an operator says so, or until it has waited for room. */
+export const waits = (row: InstanceRow | undefined): boolean =>
+  row !== undefined && (row.held || (row.state === "refused" && row.tried.length > 0));
+
+/** Throws on an event that the table does not allow: decide must not have made it. */
+export function evolveInstance(row: InstanceRow | undefined, event: InstanceEvent, { index, at }: EventContext): InstanceRow {
+  const state = stateAfter(row?.state, event.type);
+  if (state === undefined)
+    throw new Error(`${event.type} is not legal for the instance of ${event.id}, which is ${row?.state ?? "not there"}`);
+  const since = state === row?.state ? row.since : at;
+  if (event.type === "InstanceWanted" || event.type === "InstanceAdopted") return { ...begun(row, event), state, since };
+  if (row === undefined) throw new Error(`${event.type} of the instance of ${event.id}, which does not exist`);
+  return { ...row, ...change(row, event, { index, at }), state, since };
+}
+
+function begun(
+  row: InstanceRow | undefined,
+  event: typeof InstanceWanted.Type | typeof InstanceAdopted.Type,
+): Omit<InstanceRow, "state" | "since"> {
+  const { attempt, zone, size, provider } = event;
+  const isAgain = row?.tried.some((one) => one.zone === zone && one.size === size) === true;
+  const isAdopted = event.type === "InstanceAdopted";
+  return {
+    node: event.id,
+    provider,
+    attempt,
+    zone,
+    size,
+    id: isAdopted ? event.instance : null,
+    address: isAdopted ? event.address : null,
+    spec: isAdopted ? "" : event.spec,
+    why: isAdopted ? "made by bootstrap" : event.why,
+    tried: isAgain || isAdopted ? [] : (row?.tried ?? []),
+    fruitless: isAdopted ? 0 : (row?.fruitless ?? 0),
+    fault: null,
+    held: false,
+    ...(isAdopted || event.agent === undefined ? {} : { agent: event.agent }),
+  };
+}
+
+/** What an event changes besides the state. */
+function change(
+  row: InstanceRow,
+  event: InstanceEvent,
+  entry: { readonly index: number; readonly at: number },
+): Partial<InstanceRow> {
+  switch (event.type) {
+    case "InstanceAccepted":
+      return { id: event.instance, tried: [] };
+    case "InstanceRunning":
+      return { address: event.address };
+    case "InstanceRefused": {
+      const { tag, code, requestId, message } = event;
+      const { zone, size } = row;
+      const fault = { tag, code, requestId, message, ...entry };
+      if (tag !== "Capacity" && event.elsewhere !== true) return { fault, held: true };
+      return { fault, tried: [...row.tried, { zone, size, code }].slice(-triedMax) };
+    }
+    case "InstanceRetried":
+      return { held: false, tried: [], fruitless: 0 };
+    case "InstanceStopWanted":
+      return { why: event.why };
+    case "InstanceRemovalWanted":
+      return { id: event.instance, why: event.why };
+    case "InstanceGone": {
+      const { fruitless } = event;
+      return { why: event.how, fruitless, held: fruitless >= failedAttemptsMax, address: null };
+    }
+    default:
+      return {};
+  }
+}

@@ -1,0 +1,31 @@
+/**
+ * The noun `cluster`; the id is the cluster's name. It has two folders: every noun reads its row, so `cluster` is below them all,
+ * and its rules write the events of members, instances and settings, so this folder is above those.
+ */
+import { logTimeAhead } from "./conditions.ts";
+import { defineNoun } from "../../kernel/noun.ts";
+import { quorumMargin } from "../member/conditions.ts";
+import { clusterRules } from "./decide.ts";
+import { clusterEvents } from "./events.ts";
+import { clusterRowOf, observedOfCluster, restoreCluster } from "./restore.ts";
+import { clusterRoutes } from "./routes.ts";
+import { clusters, evolveCluster } from "./state.ts";
+
+export const cluster = defineNoun({
+  ...clusters,
+  events: clusterEvents,
+  commands: clusterRules,
+  evolve: evolveCluster,
+  routes: [clusterRoutes],
+  backup: {
+    folder: "cluster",
+    boundToCluster: true,
+    v: 1,
+    upcast: {},
+    wanted: ({ size }) => ({ size }),
+    observed: observedOfCluster,
+    row: clusterRowOf,
+    restore: restoreCluster,
+  },
+  conditions: [quorumMargin, logTimeAhead],
+});

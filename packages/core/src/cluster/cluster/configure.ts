@@ -1,0 +1,58 @@
+/** The rules of a changed cluster file: what may change, and who was faster. */
+import { compareConfigurations } from "../../config/changes.ts";
+import { cloudSettingsOf } from "../../config/cloud-settings.ts";
+import { memberSettingsOf } from "../../config/member-settings.ts";
+import { instances } from "../cloud-instance/state.ts";
+import { mayLive } from "../cloud-instance/transitions.ts";
+import { reject, type Decision } from "../../kernel/command.ts";
+import { isCloud } from "../../kernel/grammar.ts";
+import type { World } from "../../kernel/world.ts";
+import type { ConfigureCluster } from "./commands.ts";
+import { ClusterConfigured } from "./events.ts";
+import { clusters, type ClusterRow } from "./state.ts";
+
+export function decideConfigure(world: World, { id, configuration, replaces }: typeof ConfigureCluster.Type): Decision {
+  const row = world.get(clusters, id)?.row;
+  if (row === undefined)
+    return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap FILE initialises it");
+  if (row.state !== "ready")
+    return reject("not_ready", `cluster ${id} is still forming`, "let its bootstrap finish first: aether cluster bootstrap FILE");
+  const { configurationIndex = 0 } = row;
+  if (replaces !== configurationIndex) {
+    const message = `the configuration was changed at index ${configurationIndex}, after this change was decided on`;
+    return reject("stale", message, "look at the difference again: aether cluster apply FILE");
+  }
+  const readable =
+    memberSettingsOf(configuration) !== null && (!isCloud(row.provider) || cloudSettingsOf(configuration) !== null);
+  if (!readable)
+    return reject("invalid", "the configuration does not say what members need", "aether cluster apply FILE writes one");
+  // How many members there are is the row's own, and changes by another command.
+  const changes = compareConfigurations(configurationInForce(row), configuration).filter(({ change }) => change !== "scale");
+  if (changes.length === 0) return { events: [] };
+  const fixed = changes.flatMap(({ key, change }) =>
+    typeof change === "object" && key !== secretKey ? [`${key}: ${change.never}`] : [],
+  );
+  if (fixed.length > 0) return reject("conflict", `this cannot change: ${fixed.join("; ")}`, "another cluster can have it");
+  if (changes.some(({ key, change }) => change === "machines" || key === "members.agents") && isMaking(world)) {
+    const message = "a machine is being made, and would be looked for under another description";
+    return reject("not_ready", message, "try again when aether cluster status shows that it runs");
+  }
+  return { events: [ClusterConfigured.of(id, { configuration })] };
+}
+
+/** What the row says of its configuration; name, provider and size are the row's own. */
+export function configurationInForce({ name, provider, size, configuration }: ConfiguredRow): unknown {
+  const sections = (configuration ?? {}) as { readonly cloud?: object };
+  return { ...sections, cluster: { name, size }, cloud: { ...sections.cloud, provider } };
+}
+
+type ConfiguredRow = Readonly<Record<"name" | "provider", string>> & Pick<ClusterRow, "size" | "configuration">;
+
+/** Only a reference to it is in the log. Whether another one names the same secret can be told by those who know it. */
+const secretKey = "security.cluster_secret";
+
+/** The vendor was asked for a machine, or is about to be, and has not named one yet. */
+function isMaking(world: World): boolean {
+  for (const { row } of world.all(instances)) if (row.id === null && mayLive(row.state)) return true;
+  return false;
+}

@@ -1,0 +1,55 @@
+import { describe, expect, it } from "vitest";
+import { clusterId, memberOf, RulesBench } from "../../testing/rules-bench.ts";
+import { ClusterInitialised } from "./events.ts";
+import { featureLevel, levelToRaise } from "./feature-level.ts";
+import type { ClusterRow } from "./state.ts";
+
+const n1 = memberOf("n1");
+const reads = (levels: Readonly<Record<number, number>>) =>
+  new Map(Object.entries(levels).map(([member, level]) => [Number(member), level]));
+
+describe("the level that a cluster can be raised to", () => {
+  it("is what every member reads, and no more than this build knows", () => {
+    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 2, 2: 2, 3: 2 }))).toBe(2);
+    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 99, 2: 99, 3: 99 }))).toBe(featureLevel);
+  });
+
+  it("waits for the last member of an older build, and for one that is silent", () => {
+    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 2, 2: 2, 3: 1 }))).toBeNull();
+    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 2, 2: 2 }))).toBeNull();
+  });
+
+  it("does not change where it is reached, nor while nobody is a member", () => {
+    expect(levelToRaise(2, [1], reads({ 1: 2 }))).toBeNull();
+    expect(levelToRaise(1, [], reads({}))).toBeNull();
+  });
+});
+
+describe("raising a cluster's feature level", () => {
+  /** As a build that reads the first level only has made it. */
+  const old = () => {
+    const bench = new RulesBench();
+    const made = { clusterId, size: 1, provider: "local", featureLevel: 1, nextMember: 2, configuration: {} } as const;
+    bench.world.apply([ClusterInitialised.of("home", made)]);
+    return bench;
+  };
+  const levelOf = (bench: ReturnType<typeof old>) => bench.world.get<ClusterRow>("cluster", "home")?.row.featureLevel;
+
+  it("is an event, once", () => {
+    const bench = old();
+    expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: 2 }, n1)).toEqual(["FeatureLevelRaised"]);
+    expect(levelOf(bench)).toBe(2);
+    expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: 2 }, n1)).toEqual([]);
+    expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: 1 }, n1)).toEqual([]);
+  });
+
+  it("waits for the end of an upgrade, which may be the way back", () => {
+    const bench = old();
+    bench.try({ type: "StartUpgrade", id: "home", to: "0.1.0", back: true });
+    expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: 2 }, n1)).toBe("conflict");
+  });
+
+  it("is refused beyond what the deciding member reads itself", () => {
+    expect(old().outcome({ type: "RaiseFeatureLevel", id: "home", level: featureLevel + 1 }, n1)).toBe("invalid");
+  });
+});

@@ -1,0 +1,11 @@
+/** What can be asked of the generation. */
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { generationId } from "./state.ts";
+
+const id = Schema.Literal(generationId);
+
+/** Changes nothing while the row is of this cluster's id. */
+export const BeginGeneration = defineCommand({ type: "BeginGeneration", roles: ["member"], id, fields: {} });
+/** Answer `{abandoned}`. Only an operator can settle it while agents have not reported. */
+export const SettleGeneration = defineCommand({ type: "SettleGeneration", roles: ["operator", "member"], id, fields: {} });

@@ -1,0 +1,70 @@
+/** What can be wrong with members, as far as the rows show it. */
+import { theCluster } from "../cluster/state.ts";
+import { post, type Condition, type Finding } from "../../kernel/condition.ts";
+import { isCloud, type Provider } from "../../kernel/grammar.ts";
+import type { World } from "../../kernel/world.ts";
+import { mayVote } from "./quorum.ts";
+import { hasJoined, joinedMembers, type NodeRow } from "./state.ts";
+
+export const memberDown: Condition<NodeRow> = {
+  name: "member-down",
+  about: "the leader has lost contact with a member",
+  severity: "warning",
+  forMs: 0,
+  wokenBy: { "node-reboot": (_world, name) => [name] },
+  check(row, name, world) {
+    if (!isExpected(row) || row.contact === "reachable") return null;
+    return row.contact === "lost" && !isRebooting(world, name)
+      ? downFinding(name, theCluster(world)?.row.provider ?? "local")
+      : "unknown";
+  },
+};
+
+/** The reboot has a deadline, at which this ends. */
+const isRebooting = (world: World, name: string): boolean =>
+  world.get<{ state: string }>("node-reboot", name)?.row.state === "rebooting";
+
+const clusterId = (world: World): readonly string[] => [theCluster(world)?.id ?? ""];
+
+export const isExpected = (row: NodeRow): boolean => hasJoined(row) && !row.left && row.duty !== "shutting-down";
+
+export const isSilent = ({ contact }: NodeRow): boolean => contact === "suspected" || contact === "lost";
+
+/** The leader works the power switches, so without a quorum only the operator's computer can help. */
+export function downFinding(name: string, provider: Provider, hasQuorum = true): Finding {
+  const ifGone = provider === "hosts" && hasQuorum ? ` (if its machine is gone: aether node replace ${name})` : "";
+  return {
+    summary: `member ${name} does not answer`,
+    next:
+      isCloud(provider) && hasQuorum
+        ? { when: "if its machine is off", command: `aether node power ${name} on` }
+        : { when: `to bring it back${ifGone}`, command: "aether cluster start" },
+    needsPerson: !isCloud(provider) || !hasQuorum,
+    ...(provider !== "hosts" && hasQuorum && { action: post("Switch on", `/v1/nodes/${name}/power`, { action: "on" }) }),
+  };
+}
+
+export const votersOf = (world: World): readonly NodeRow[] => joinedMembers(world).filter(mayVote);
+
+/** Null while another voter may fail, and while all are there: a cluster of one or two never has a margin. */
+export function marginFinding(voters: number, silent: readonly string[]): Finding | null {
+  const left = voters - silent.length;
+  if (silent.length === 0 || left > Math.floor(voters / 2) + 1) return null;
+  return {
+    summary: `only ${left} of ${voters} voters answer: one more failure stops the cluster`,
+    next: { when: `to bring back ${silent.join(", ")}`, command: "aether cluster start" },
+  };
+}
+
+export const quorumMargin: Condition = {
+  name: "quorum-margin",
+  about: "voters are lost, and one more failure would stop the cluster",
+  severity: "critical",
+  forMs: 60_000,
+  wokenBy: { node: clusterId, "node-reboot": clusterId },
+  check(_row, _id, world) {
+    const voters = votersOf(world);
+    const silent = voters.filter((row) => isSilent(row) && isExpected(row)).map(({ name }) => name);
+    return silent.every((name) => isRebooting(world, name)) ? null : marginFinding(voters.length, silent);
+  },
+};

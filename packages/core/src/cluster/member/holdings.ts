@@ -1,0 +1,39 @@
+/** What a node's removal would put at risk. The tables are given by name, because their nouns build on nodes. */
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+
+/** Its own, and its replicas of those whose primary is silent. */
+export function volumesOn(world: World, node: string): readonly string[] {
+  if (world.count("volume") === 0) return [];
+  const orphans = world.by("volume", "copied", node).filter(({ row }) => {
+    const primary = world.get("agent", (row as { node: string }).node)?.row as { contact: string; left: boolean } | undefined;
+    return primary?.contact !== "reachable" || primary.left;
+  });
+  return [...world.by("volume", "kept", node), ...orphans].map(({ id }) => id);
+}
+
+/** Whether it has an instance that must not start elsewhere while it may still run here. */
+export const hasSingleton = (world: World, node: string): boolean => world.countBy("placement", "exclusive", node) > 0;
+
+/** Why a node with these volumes is removed only by force, or null. */
+export function volumeRefusal(node: string, [first, ...more]: readonly string[]): Rejection | null {
+  if (first === undefined) return null;
+  return reject(
+    "conflict",
+    `only ${node} has the data of ${first}${more.length > 0 ? ` and ${more.length} more` : ""}`,
+    `copy what you need and delete the volumes, or give the data up: aether node shutdown ${node} --force --reason TEXT`,
+  );
+}
+
+export const singletonRefusal = (node: string): Rejection =>
+  reject(
+    "conflict",
+    `${node} is lost, and may still run a singleton`,
+    `wait for its fence, or if you know that box to be off: aether fence confirm ${node} --reason TEXT`,
+  );
+
+/** Why scaling down does not remove this node, or null. */
+export function stayRefusal(world: World, node: string): Rejection | null {
+  if (world.countBy("placement", "staying", node) === 0) return null;
+  return reject("conflict", `${node} runs a workload that stays there`, `to give that node up, first: aether node drain ${node}`);
+}

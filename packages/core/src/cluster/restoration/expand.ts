@@ -1,0 +1,18 @@
+/** What `RestoreApplied` stands for. */
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { RestoreApplied, RestorePartDropped, type RestorationEvent } from "./events.ts";
+import { partId, restorationParts } from "./state.ts";
+
+/** The events of one part after the other, and after each part's its end. */
+export function* expandRestoration(event: RestorationEvent, world: World): Generator<DomainEvent, void, undefined> {
+  if (event.type !== RestoreApplied.type) return;
+  const parts = event.entries.length;
+  for (let part = 1; part <= parts; part++) {
+    const id = partId(event.id, part);
+    const stored = world.get(restorationParts, id);
+    if (stored === undefined) throw new Error(`restoration ${event.id} is applied without its part ${part}`);
+    yield* stored.row.events;
+    yield RestorePartDropped.of(id, {});
+  }
+}

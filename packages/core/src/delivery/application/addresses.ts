@@ -1,0 +1,19 @@
+import { entrances, liveEntrances } from "../ingress/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { anyHost, isHttp, type Route } from "../routing/spec.ts";
+
+/** The routes as they are reached through the first entrance that serves. None without one. */
+export function addressesOf(world: World, routes: readonly Route[]): readonly string[] {
+  const entrance = liveEntrances(world)
+    .map((node) => world.get(entrances, node)?.row)
+    .find((row) => row?.report?.state.phase === "serving");
+  if (entrance?.report == null) return [];
+  const { virtual, httpPort, httpsPort } = entrance.settings;
+  const address = virtual?.address ?? entrance.report.state.host;
+  const own = address.includes(":") ? `[${address}]` : address;
+  return routes.map((route) => {
+    if (!isHttp(route)) return `${own}:${route.port}`;
+    const [scheme, port, usual] = route.tls === undefined ? ["http", httpPort, 80] : ["https", httpsPort, 443];
+    return `${scheme}://${route.host === anyHost ? own : route.host}${port === usual ? "" : `:${port}`}${route.path}`;
+  });
+}

@@ -1,0 +1,43 @@
+import * as Schema from "effect/Schema";
+import { servicesMax } from "../deployment/events.ts";
+import { defineCommand } from "../../kernel/define.ts";
+import { listOf, text } from "../../kernel/fields.ts";
+import { DeclaredJob, jobsMax } from "../release/job.ts";
+import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
+import { Name } from "../../workloads/spec/spec.ts";
+
+const optional = Schema.optionalKey;
+const operator = { roles: ["operator"], tenants: "own" } as const;
+
+export const deployFields = {
+  tenant: optional(Name),
+  stage: optional(Name),
+  services: listOf(DeclaredService, servicesMax).check(Schema.isMinLength(1)),
+  /** Feature level 6. Jobs of the application that are not among them are removed. */
+  jobs: optional(listOf(DeclaredJob, jobsMax)),
+  /** Rolls back the application's deployments that are under way. */
+  replace: optional(Schema.Boolean),
+  /** Releases also what has not changed. */
+  force: optional(Schema.Boolean),
+  /** Only answers. */
+  dryRun: optional(Schema.Boolean),
+};
+/** Without `floor` the floor stays, and the total must not be below it. */
+export const scaleFields = { total: Total, floor: optional(Total), cause: text(300) };
+export const revertFields = { to: optional(ReleaseNumber) };
+
+/** The id is the application's name. Answer: `DeployPlan`. */
+export const DeployApplication = defineCommand({ ...operator, type: "DeployApplication", id: Name, fields: deployFields });
+/** Also during a deployment, which sizes both of its sides by the total. */
+export const ScaleService = defineCommand({
+  ...operator,
+  roles: ["operator", "member"],
+  type: "ScaleService",
+  id: ServiceName,
+  fields: scaleFields,
+});
+/** Deploys an earlier release with the fast plan. Answer: `{deployment}`. */
+export const RevertService = defineCommand({ ...operator, type: "RevertService", id: ServiceName, fields: revertFields });
+export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: {} });
+/** The next step is planned inside the command, so none rests on an earlier read. */
+export const ReconcileService = defineCommand({ type: "ReconcileService", roles: ["member"], id: ServiceName, fields: {} });

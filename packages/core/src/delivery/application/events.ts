@@ -1,0 +1,48 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { text } from "../../kernel/fields.ts";
+import { Release, Settings, Total } from "../release/release.ts";
+import { Name } from "../../workloads/spec/spec.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+const declaration = { application: Name, tenant: Schema.NullOr(Name), stage: Schema.NullOr(Name), settings: Settings };
+const size = { total: Total, floor: Total };
+
+const Sizing = Schema.Struct({ ...size, settings: Settings });
+export type Sizing = typeof Sizing.Type;
+
+/** A service in a backup. */
+export const Desired = Schema.Struct({ ...declaration, ...size, release: Schema.NullOr(Release) });
+export type Desired = typeof Desired.Type;
+
+export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
+/** `before`: what the stable release keeps until the candidate that has brought these numbers takes its place. */
+export const ServiceScaled = defineEvent({
+  ...first,
+  type: "ServiceScaled",
+  fields: { ...size, cause: text(300), before: Schema.optionalKey(Sizing) },
+});
+/** It is the stable release from now on. With the number of the stable one, it amends that. */
+export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: Release } });
+/** `interrupts` (level 6): a deployment under way is rolled back, also if the release is the stable one. */
+export const ServiceRestored = defineEvent({
+  ...first,
+  type: "ServiceRestored",
+  fields: { ...Desired.fields, interrupts: Schema.optionalKey(Schema.Literal(true)) },
+});
+/** A deployment of the restored release has been requested. */
+export const ServiceRestoreBegun = defineEvent({ ...first, type: "ServiceRestoreBegun", fields: {} });
+export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });
+export const ServiceRemoved = defineEvent({ ...first, type: "ServiceRemoved", fields: {} });
+
+export const serviceEvents = [
+  ServiceDeclared,
+  ServiceScaled,
+  ServiceReleased,
+  ServiceRestored,
+  ServiceRestoreBegun,
+  ServiceRemovalOrdered,
+  ServiceRemoved,
+];
+export type ServiceEvent = EventOf<(typeof serviceEvents)[number]>;

@@ -1,0 +1,99 @@
+/** What a candidate's instances say against it. */
+import type { DeploymentRow } from "../deployment/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { isActive, isUnready, type Placement } from "../../workloads/placement/state.ts";
+import { isReady } from "../../workloads/scheduler/instances.ts";
+import { summaryOf } from "../../workloads/scheduler/show.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import type { Side } from "./sides.ts";
+
+const crashesMax = 2;
+/** Each is on another node, if there are enough. */
+const refusalsMax = 3;
+
+/** Why it is broken, whatever the time. */
+export function brokenBy({ placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
+  const own = placements.filter(({ row }) => row.placed.at >= requestedAt);
+  const crashed = own.find(({ row }) => (row.report?.state.restarts ?? 0) >= crashesMax);
+  if (crashed !== undefined) {
+    const why = lastWord(crashed);
+    return `${nameOf(crashed)} ${why.startsWith("its health check") ? "was restarted" : "crashed"} twice: ${why}`;
+  }
+  const ended = own.find(({ row }) => row.stop === null && (row.ended === "failed" || row.ended === "succeeded"));
+  if (ended !== undefined) return `${nameOf(ended)} has ended: ${lastWord(ended)}`;
+  const [refused] =
+    [...Map.groupBy(own, ({ row }) => row.slot).values()].find(
+      (all) => all.length >= refusalsMax && all.every(({ row }) => row.ended === "refused"),
+    ) ?? [];
+  return refused && `${nameOf(refused)} could not be started: ${lastWord(refused)}`;
+}
+
+/** A reason, and the time from which it counts. */
+export interface Deadline {
+  readonly at: number;
+  readonly reason: () => string;
+}
+
+/** For a candidate that has traffic. The time of one evaluation lets a killed instance come back. */
+export function outageOf({ ready, size, placements }: Side, row: DeploymentRow): Deadline | undefined {
+  if (ready.length > 0 || size === 0 || row.split === null) return undefined;
+  const at = Math.max(row.stage?.since ?? row.since, ...placements.map((each) => each.row.since)) + row.rollout.evaluateMs;
+  const last = placements.find((each) => isActive(each.row));
+  return { at, reason: () => `no instance is healthy${last === undefined ? "" : `; ${nameOf(last)}: ${lastWord(last)}`}` };
+}
+
+/** For an instance that fails its readiness check. No restart will tell against it, so it has the time of a start to come back. */
+export function unreadyOf({ placements }: Side, { rollout }: DeploymentRow): Deadline | undefined {
+  const [first] = placements.filter(({ row }) => isActive(row) && isUnready(row)).toSorted((a, b) => a.at - b.at);
+  const reason = (one: Placement): string => `${nameOf(one)} was not ready for ${rollout.startMs / 1_000} s: ${lastWord(one)}`;
+  return first && { at: first.at + rollout.startMs, reason: () => reason(first) };
+}
+
+/** While it prepares a step. */
+export function deadlineOf(world: World, side: Side, row: DeploymentRow, now: number): Deadline {
+  const { startMs, deadlineMs } = row.rollout;
+  const late = side.placements
+    .filter((each) => isActive(each.row) && !isReady(world, each))
+    .map((each) => ({
+      at: Math.max(row.since, each.row.placed.at) + startMs,
+      reason: () => `${nameOf(each)} was not healthy within ${startMs / 1_000} s: ${lastWord(each)}`,
+    }));
+  const stalled = {
+    at: Math.max(row.since, ...side.ready.map(({ at }) => at)) + Math.max(deadlineMs, row.rollout.healthyMs + 1),
+    reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}`,
+  };
+  return late.reduce((first, each) => (each.at < first.at ? each : first), stalled);
+}
+
+/** When all of its instances will have run for long enough. Infinity while one is missing. */
+export const provenAt = ({ ready, size }: Side, row: DeploymentRow): number =>
+  ready.length < size ? Infinity : Math.max(0, ...ready.map(({ at }) => at + row.rollout.healthyMs));
+
+export function preparationText(world: World, side: Side, now: number): string {
+  const why = hindranceOf(world, side, now);
+  return `${side.ready.length} of ${side.size} ready${why === undefined ? "" : `; ${why}`}`;
+}
+
+/** What keeps an instance from being placed or from becoming ready. */
+export function hindranceOf(world: World, { workload, placements }: Side, now: number): string | undefined {
+  const stored = world.get(workloads, workload);
+  const waiting =
+    stored &&
+    summaryOf(world, stored, now)
+      .waiting?.reasons.map(({ text }) => text)
+      .join("; ");
+  const troubled = placements.find(
+    (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
+  );
+  return waiting === undefined ? troubled && `${nameOf(troubled)}: ${lastWord(troubled)}` : `it waits for a node: ${waiting}`;
+}
+
+const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;
+
+function lastWord({ row: { report } }: Placement): string {
+  if (report === null) return "its node has not reported";
+  const { message, exit, phase } = report.state;
+  if (message !== "") return message.replace(/; it restarts after .*/, "");
+  if (exit === null) return phase === "running" ? "its health check has not passed" : `it is ${phase}`;
+  return exit.oom ? "out of memory" : exit.signal === null ? `exit code ${exit.code ?? "unknown"}` : `killed by ${exit.signal}`;
+}

@@ -1,0 +1,133 @@
+/** What a blueprint, or a return to an earlier release, changes of an application's jobs. */
+import { underPolicies } from "../../metal/objects/policies.ts";
+import { deployments } from "../deployment/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { heldBy, jobFaults, type DeclaredJob } from "../release/job.ts";
+import { deploymentId, type DeclaredService } from "../release/release.ts";
+import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { declareRefusal } from "../../workloads/scheduler/workload-rules.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { WorkloadStaged } from "../../workloads/workload/events.ts";
+import { eventsTo } from "../../workloads/workload/restore.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import type { DeployApplication } from "./commands.ts";
+import { allJobsOf, isBusy, jobsOf, releaseJob } from "./jobs.ts";
+import type { JobPlanned } from "./shapes.ts";
+import { services, type Service } from "./state.ts";
+
+type Deploy = typeof DeployApplication.Type;
+
+/** The blueprint's jobs as they will be stored. */
+export function admitJobs(world: World, actor: Identity, command: Deploy): readonly DeclaredJob[] | Rejection {
+  const { id: application, tenant, jobs = [], dryRun } = command;
+  const [fault] = jobFaults(jobs, command.services);
+  if (fault !== undefined) return reject("invalid", fault.message, fault.hint);
+  const own = new Set(jobsOf(world, { application, tenant: tenant ?? null }).map(({ id }) => id));
+  const admitted: DeclaredJob[] = [];
+  for (const { name, spec: given } of jobs) {
+    const spec = underPolicies(world, { ...given, ...(tenant !== undefined && { tenant }), application });
+    if ("rejected" in spec) return spec;
+    if (spec.type !== "job" || spec.tenant !== tenant || spec.service !== undefined)
+      return reject(
+        "invalid",
+        `job ${name}: its spec must be of a job of the application's tenant`,
+        "see docs/blueprint-toml.md",
+      );
+    const row = world.get(workloads, name)?.row;
+    if (world.get(services, name) !== undefined || (row !== undefined && !own.has(name) && !isRemoved(row.wanted)))
+      return reject(
+        "conflict",
+        `the name ${name} is taken`,
+        `give the job another name; or, to take over a job of yours with its volumes, first: aether workload remove ${name}`,
+      );
+    const refusal = declareRefusal(world, actor, name, spec, dryRun);
+    if (refusal !== null) return refusal;
+    admitted.push({ name, spec });
+  }
+  return admitted;
+}
+
+/** Whether they differ from what the deployments under way will bring. */
+export function changesJobs(world: World, { id, tenant }: Deploy, jobs: readonly DeclaredJob[]): boolean {
+  const coming = jobsOf(world, { application: id, tenant: tenant ?? null }).flatMap(({ id: name, row: { staged, spec } }) =>
+    staged?.spec === null ? [] : [[name, staged?.spec ?? spec]],
+  );
+  return !isSameJson(Object.fromEntries(coming), Object.fromEntries(jobs.map(({ name, spec }) => [name, spec])));
+}
+
+export interface JobChange {
+  readonly planned: JobPlanned;
+  readonly events: readonly DomainEvent[];
+}
+
+/** `released`: the deployment of each service that gets one, all requested `at` this time. */
+export function jobChangesOf(
+  world: World,
+  { id: application, tenant, services: declared }: Deploy,
+  jobs: readonly DeclaredJob[],
+  released: ReadonlyMap<string, string>,
+  at: number,
+): readonly JobChange[] {
+  const all = [...released.values()];
+  const going: readonly DeclaredService[] = declared.filter(({ name }) => released.has(name));
+  const kept = jobs.map(({ name, spec }, position): JobChange => {
+    const job = world.get(workloads, name);
+    const ids = spec.before === undefined ? all : [...heldBy(spec, going)].flatMap((each) => released.get(each) ?? []);
+    const isNew = job === undefined || isRemoved(job.row.wanted);
+    const isSame = !isNew && isSameJson(job.row.spec, spec) && (spec.before !== undefined || job.row.wanted === "running");
+    const runs = spec.before !== undefined && ids.length > 0;
+    const planned = plannedJob(name, spec, runs ? "run" : isNew ? "add" : isSame ? "none" : "update", isSame && !runs ? [] : ids);
+    if (planned.action === "none")
+      return { planned, events: job?.row.staged === undefined ? [] : [WorkloadStaged.of(name, { staged: null })] };
+    const staged = { spec, deployments: ids, at, position };
+    if (!isNew) return { planned, events: staging(world, job, staged) };
+    // A new job is there at once, so that its name is taken; it starts with its release.
+    const starts = ids.length === 0 && spec.before === undefined;
+    const made = eventsTo(name, job?.row, { spec, state: starts ? "running" : "stopped" });
+    return { planned, events: [...made, WorkloadStaged.of(name, { staged: ids.length === 0 ? null : staged })] };
+  });
+  const left = jobsOf(world, { application, tenant: tenant ?? null })
+    .filter(({ id }) => jobs.every(({ name }) => name !== id))
+    .map((job) => ({
+      planned: plannedJob(job.id, job.row.spec, "remove", all),
+      events: staging(world, job, { spec: null, deployments: all, at, position: 0 }),
+    }));
+  return [...kept, ...left];
+}
+
+export const plannedJob = (
+  name: string,
+  { schedule, before = [] }: WorkloadSpec,
+  action: JobPlanned["action"],
+  ids: readonly string[],
+): JobPlanned => ({ name, action, schedule: schedule?.cron ?? null, before, deployments: ids });
+
+function staging(world: World, job: Workload, staged: Parameters<typeof releaseJob>[1]): readonly DomainEvent[] {
+  const waits = staged.deployments.length > 0 || (staged.spec?.before !== undefined && isBusy(world, job));
+  return waits ? [WorkloadStaged.of(job.id, { staged })] : releaseJob(job, staged);
+}
+
+/** The scheduled jobs that the service's stable release has changed or removed go back with `deployment`. No job runs before it. */
+export function revertJobs(
+  world: World,
+  actor: Identity,
+  { id, row }: Pick<Service, "id" | "row">,
+  deployment: string,
+  at: number,
+): readonly DomainEvent[] | Rejection {
+  const stable = world.get(deployments, deploymentId(id, row.stable?.number ?? 0));
+  const events: DomainEvent[] = [];
+  for (const job of allJobsOf(world, row)) {
+    const { released, staged, wanted } = job.row;
+    if (released?.previous == null || staged !== undefined || wanted === "purged") continue;
+    if (released.at !== stable?.row.requestedAt || !released.deployments.includes(stable.id)) continue;
+    const refusal = declareRefusal(world, actor, job.id, released.previous);
+    if (refusal !== null) return refusal;
+    events.push(WorkloadStaged.of(job.id, { staged: { spec: released.previous, deployments: [deployment], at, position: 0 } }));
+  }
+  return events;
+}

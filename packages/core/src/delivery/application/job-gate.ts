@@ -1,0 +1,66 @@
+/** A deployment stays queued until the jobs that run before its service have succeeded. */
+import { deployments, phaseOf, type Deployment } from "../deployment/state.ts";
+import { takenAlongReason } from "../deployment/together.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { serviceOf } from "../release/release.ts";
+import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { showWorkload } from "../../workloads/scheduler/show.ts";
+import type { Staged } from "../../workloads/workload/events.ts";
+import { hasBegun, holdsBack, isBusy, isTakenBack, jobsOf, releaseJob } from "./jobs.ts";
+import { services, type Service } from "./state.ts";
+
+export type JobGate =
+  | { readonly failure: string }
+  /** `until`: when the wait becomes a failure. */
+  | { readonly waitsFor: string; readonly events?: readonly DomainEvent[]; readonly until?: number };
+
+/** Undefined: the deployment may begin. */
+export function jobGateOf(world: World, service: Service, deployment: Deployment, now: number): JobGate | undefined {
+  const { requestedAt, together } = deployment.row;
+  const jobs = jobsOf(world, service.row)
+    .flatMap((job) => {
+      const { staged, released, spec } = job.row;
+      const order = staged === undefined ? spec.before && released : holdsBack(staged) ? staged : undefined;
+      return order?.at === requestedAt && order.deployments.length > 0 ? [{ job, order }] : [];
+    })
+    .toSorted((a, b) => a.order.position - b.order.position);
+  const last = jobs.findLastIndex(({ order }) => order.deployments.includes(deployment.id));
+  if (last < 0) return undefined;
+  const siblings = together
+    .flatMap((id) => world.get(deployments, id) ?? [])
+    .filter(({ row }) => row.requestedAt === requestedAt);
+  const { job } =
+    jobs.slice(0, last + 1).find(({ job: { row } }) => row.staged !== undefined || row.outcome !== "succeeded") ?? {};
+  const gate =
+    job &&
+    (job.row.staged === undefined ? runGate(world, job, deployment, now) : startGate(world, job, job.row.staged, siblings));
+  const failure = takenAlongReason(siblings.filter(({ row }) => isTakenBack(row.state)));
+  return failure === undefined || (gate !== undefined && "failure" in gate) ? gate : { failure };
+}
+
+function startGate(world: World, job: Workload, staged: Staged, siblings: readonly Deployment[]): JobGate {
+  if (isBusy(world, job)) return { waitsFor: `an earlier run of job ${job.id} to end` };
+  // A service that has a stable release beside its candidate answers already.
+  const awaited = siblings.find(({ id, row }) => {
+    const stable = world.get(services, serviceOf(id))?.row.stable ?? null;
+    const isNeeded = staged.spec?.template.uses?.includes(serviceOf(id)) === true && (stable === null || stable.inPlace);
+    return isNeeded && !["holding", "draining", "completed"].includes(phaseOf(row));
+  });
+  return awaited === undefined
+    ? { waitsFor: `job ${job.id}`, events: releaseJob(job, staged) }
+    : { waitsFor: `${awaited.id}, which job ${job.id} uses` };
+}
+
+function runGate(world: World, job: Workload, { row: { rollout } }: Deployment, now: number): JobGate {
+  if (job.row.wanted !== "running") return { failure: `job ${job.id} was stopped` };
+  const { instances, waiting } = showWorkload(world, job, now);
+  const told = instances.find(({ state, message }) => state !== "succeeded" && message !== "");
+  const why = waiting?.reasons.map(({ text }) => text).join("; ") ?? (told && `${told.name}: ${told.message}`);
+  const detail = why === undefined ? "" : `: ${why}`;
+  if (job.row.outcome === "failed") return { failure: `job ${job.id} has failed${detail}` };
+  const until = hasBegun(world, job) ? Infinity : job.row.since + rollout.deadlineMs;
+  return now < until
+    ? { waitsFor: `job ${job.id}${detail}`, until }
+    : { failure: `job ${job.id} did not start within ${rollout.deadlineMs / 1_000} s${detail}` };
+}

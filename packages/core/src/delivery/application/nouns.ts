@@ -1,0 +1,32 @@
+/** The two nouns whose rules read each other's rows. */
+import { deploymentConditions } from "../deployment/conditions.ts";
+import { deploymentEvents } from "../deployment/events.ts";
+import { deployments, evolveDeployment } from "../deployment/state.ts";
+import { defineNoun } from "../../kernel/noun.ts";
+import { scalingRoutes } from "../scaling/routes.ts";
+import { deployRule } from "./deploy-rule.ts";
+import { serviceEvents } from "./events.ts";
+import { serviceBackup } from "./restore.ts";
+import { applicationRoutes, deploymentRoutes } from "./routes.ts";
+import { serviceRules } from "./service-rules.ts";
+import { evolveService, services } from "./state.ts";
+import { steeringRules } from "./steering-rules.ts";
+import { verdictRules } from "./verdict-rules.ts";
+
+export const appService = defineNoun({
+  ...services,
+  events: serviceEvents,
+  commands: [deployRule, ...serviceRules],
+  evolve: evolveService,
+  routes: [applicationRoutes, scalingRoutes],
+  backup: serviceBackup,
+});
+
+export const deployment = defineNoun({
+  ...deployments,
+  events: deploymentEvents,
+  commands: [...steeringRules, ...verdictRules],
+  evolve: evolveDeployment,
+  routes: [deploymentRoutes],
+  conditions: deploymentConditions,
+});

@@ -1,0 +1,122 @@
+/** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/deployments.md). */
+import { agents } from "../../cluster/agent/state.ts";
+import { DeploymentRequested } from "../deployment/events.ts";
+import { advance, deploymentsOf } from "../deployment/state.ts";
+import { isFinal } from "../deployment/transitions.ts";
+import { isSettled } from "../../cluster/generation/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { deploymentId, workloadName, type Content, type Release } from "../release/release.ts";
+import { fastRollout } from "../release/rollout.ts";
+import { removeRouting, setRouting } from "../routing/change.ts";
+import { drainedOf } from "../routing/confirmation.ts";
+import type { Routing } from "../routing/spec.ts";
+import { routings } from "../routing/state.ts";
+import { planOf } from "../../workloads/scheduler/plan.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
+import { forgottenAtRemoval, forgottenSurplus } from "./history.ts";
+import { jobGateOf } from "./job-gate.ts";
+import { jobEventsOf } from "./jobs.ts";
+import { progressOf } from "./progress.ts";
+import { sizeReturned } from "./resizing.ts";
+import { sidesOf } from "./sides.ts";
+import { services, type Service } from "./state.ts";
+import { routingOf } from "./traffic-plan.ts";
+import { hasOnly, workloadEventsOf } from "./workload-plan.ts";
+
+export interface ServicePlan {
+  readonly events: readonly DomainEvent[];
+  /** When there is more to do, although no row has changed. */
+  readonly againAt: number;
+}
+
+export function planService(world: World, service: Service, now: number): ServicePlan {
+  let againAt = Infinity;
+  // After a recovery or a restore the rows do not yet say what runs. Without any agent, an operator's orders still take their course.
+  const isOrdered = service.row.removing || deploymentsOf(world, service.id, "open").length > 0;
+  if (!isSettled(world) && (world.count(agents) > 0 || !isOrdered)) return { events: [], againAt };
+  const isDue = (at: number): boolean => {
+    if (at > now) againAt = Math.min(againAt, at);
+    return at <= now;
+  };
+  const sides = sidesOf(world, service);
+  const { deployment } = sides;
+  const afterDrain = sides.running.flatMap(({ workload: name }) => {
+    const workload = world.get(workloads, name);
+    const plan = workload?.row.spec.service === service.id ? planOf(world, workload, now) : undefined;
+    isDue(plan?.againAt ?? Infinity);
+    return plan?.afterDrain ?? [];
+  });
+  const leaving = afterDrain.map(({ id }) => id);
+  const drained = drainedOf(world, service.id, leaving);
+  const takeDowns = afterDrain.filter(({ id }) => drained.includes(id));
+  const { events: routed, fault: routesFault } = routingEventsOf(world, service, routingOf(world, service, sides, leaving));
+  const next =
+    deployment === undefined
+      ? betweenDeployments(world, service, now, isDue)
+      : progressOf({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
+  const sized = [...sizeReturned(world, service), ...workloadEventsOf(world, service, sides.running)];
+  return { events: [...routed, ...takeDowns, ...sized, ...jobEventsOf(world, service.row), ...next], againAt };
+}
+
+function routingEventsOf(
+  world: World,
+  service: Service,
+  wanted: Routing,
+): { readonly events: readonly DomainEvent[]; readonly fault?: string } {
+  const stored = world.get(routings, service.id)?.row.routing;
+  if (wanted.routes.length === 0 && (stored?.routes.length ?? 0) === 0) {
+    const ids = world
+      .by(workloads, "service", service.id)
+      .flatMap(({ id }) => world.by(placements, "workload", id).map((each) => each.id));
+    return { events: drainedOf(world, service.id, ids).length === ids.length ? removeRouting(world, service.id) : [] };
+  }
+  const set = setRouting(world, service.id, wanted);
+  if (!("rejected" in set)) return set;
+  // Another service has taken a route since the blueprint was accepted. The instances must stay current all the same.
+  const kept = stored && setRouting(world, service.id, { ...wanted, routes: stored.routes });
+  return { events: kept === undefined || "rejected" in kept ? [] : kept.events, fault: set.message };
+}
+
+function betweenDeployments(world: World, service: Service, now: number, isDue: (at: number) => boolean): readonly DomainEvent[] {
+  const { id, row } = service;
+  const all = deploymentsOf(world, id);
+  const queued = all.find((each) => !isFinal(each.row.state));
+  if (queued !== undefined) {
+    if (row.removing || row.restored !== null)
+      return [
+        advance(queued, "cancelled", "cancelled", {
+          reason: row.removing ? "the service is being removed" : "a backup was restored",
+        }),
+      ];
+    const gate = jobGateOf(world, service, queued, now);
+    if (gate !== undefined && "failure" in gate) return [advance(queued, "cancelled", "cancelled", { reason: gate.failure })];
+    isDue(gate?.until ?? Infinity);
+    if (gate !== undefined) return gate.events ?? [];
+    return [advance(queued, "started", "preparing", row.stable === null ? {} : { from: row.stable.number })];
+  }
+  if (row.removing)
+    return hasOnly(world, id, []) && world.get(routings, id) === undefined
+      ? [...forgottenAtRemoval(world, id), ServiceRemoved.of(id, {})]
+      : [];
+  if (row.restored === null) return forgottenSurplus(world, service);
+  // The restore has only ended a deployment.
+  if (row.stable !== null && isSameJson(row.restored, row.stable)) return [ServiceRestoreBegun.of(id, {})];
+  const release = numbered(world, id, row.restored);
+  const request = { cause: "restore", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
+  return [ServiceRestoreBegun.of(id, {}), DeploymentRequested.of(deploymentId(id, release.number), request)];
+}
+
+/** The service's next release. Numbers whose name is taken are skipped. */
+export function numbered(world: World, service: string, content: Content): Release {
+  const row = world.get(services, service)?.row;
+  // A new service does not go on from the history of a removed one.
+  const newest = row && deploymentsOf(world, service)[0]?.row.release;
+  let number = 1 + Math.max(row?.stable?.number ?? 0, row?.previous?.number ?? 0, newest?.number ?? 0);
+  const isTaken = (name: string): boolean => world.get(workloads, name) !== undefined || world.get(services, name) !== undefined;
+  while (isTaken(workloadName(service, { number, inPlace: false }))) number++;
+  return { ...content, number };
+}

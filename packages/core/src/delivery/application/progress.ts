@@ -1,0 +1,149 @@
+/** The transitions that a deployment takes by itself, one function for each state. Verdicts on traffic are in `verdict-rules.ts`. */
+import { advance, deployments, isLastStep, phaseOf, stepOf, type Deployment } from "../deployment/state.ts";
+import { allows, type State } from "../deployment/transitions.ts";
+import { takenAlongReason } from "../deployment/together.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { percentText } from "../release/rollout.ts";
+import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
+import { ServiceReleased } from "./events.ts";
+import { brokenBy, deadlineOf, outageOf, provenAt, unreadyOf } from "./health.ts";
+import type { Side, Sides } from "./sides.ts";
+import type { Service } from "./state.ts";
+import { hasOnly } from "./workload-plan.ts";
+
+/** Longer than a dead entrance takes to count as lost. */
+const routingLateMs = 45_000;
+
+export interface Situation {
+  readonly world: World;
+  readonly now: number;
+  readonly service: Service;
+  readonly sides: Sides;
+  readonly deployment: Deployment;
+  /** The stored routing is the one that the sides ask for. */
+  readonly isRouted: boolean;
+  /** Why the candidate's routes cannot be had. */
+  readonly routesFault: string | undefined;
+  /** Whether this time has come. If not, the service is planned again then. */
+  readonly isDue: (at: number) => boolean;
+}
+
+type Next = readonly DomainEvent[] | undefined;
+
+export function progressOf(s: Situation): readonly DomainEvent[] {
+  const { state } = s.deployment.row;
+  const { candidate } = s.sides;
+  if (state === "draining")
+    return hasOnly(s.world, s.service.id, s.sides.running) ? [advance(s.deployment, "old-instances-gone", "completed")] : [];
+  if (candidate === undefined) return [];
+  return (allows(state, "rollback-requested") ? failure(s, candidate) : undefined) ?? byState[state]?.(s, candidate) ?? [];
+}
+
+/** From here on there is no way back. */
+export const release = (
+  service: string,
+  deployment: Deployment,
+  trigger: "hold-elapsed" | "completed-by-request",
+  reason = "",
+) => [advance(deployment, trigger, "draining", { reason }), ServiceReleased.of(service, { release: deployment.row.release })];
+
+function failure({ world, service, sides, deployment, routesFault, isDue }: Situation, candidate: Side): Next {
+  const { row } = deployment;
+  const lost = siblingsOf(world, deployment).filter((each) =>
+    ["rolling-back", "rolled-back", "failed", "cancelled"].includes(each.row.state),
+  );
+  const called = service.row.removing
+    ? "the service is being removed"
+    : service.row.restored !== null
+      ? "a backup was restored"
+      : takenAlongReason(lost);
+  if (called !== undefined) return [advance(deployment, "rollback-requested", "rolling-back", { reason: called })];
+  const outage = sides.stable === undefined ? undefined : (outageOf(candidate, row) ?? unreadyOf(candidate, row));
+  const reason =
+    routesFault ?? brokenBy(candidate, row) ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
+  return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
+}
+
+const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: Side) => Next>>> = {
+  preparing({ world, now, deployment, isDue }, candidate) {
+    const { row } = deployment;
+    const { gate, split } = stepOf(row);
+    if (isDue(provenAt(candidate, row))) {
+      if (!gate || row.approved >= row.step) return [advance(deployment, "candidate-ready", "shifting")];
+      const reason = `a person must approve ${percentText(split)}`;
+      return [advance(deployment, "candidate-ready", "waiting", { waitsFor: "gate", reason })];
+    }
+    const { at, reason } = deadlineOf(world, candidate, row, now);
+    return isDue(at) ? [advance(deployment, "deadline-passed", "rolling-back", { reason: reason() })] : undefined;
+  },
+
+  shifting(s) {
+    const { world, service, deployment, isDue } = s;
+    const next = confirmation(s);
+    if (next !== undefined || !isDue(deployment.row.since + routingLateMs)) return next;
+    const reason = `these entrances have not confirmed the split: ${entrancesBehind(world, service.id).join(", ")}`;
+    return [advance(deployment, "routing-late", "waiting", { waitsFor: "proxy-behind", reason })];
+  },
+
+  observing({ deployment }) {
+    const { split, observeMs } = stepOf(deployment.row);
+    return split === 0 && observeMs === 0
+      ? [advance(deployment, "stage-passed", "preparing", { step: deployment.row.step + 1 })]
+      : undefined;
+  },
+
+  waiting(s) {
+    const { waiting, since, rollout } = s.deployment.row;
+    if (waiting?.for === "proxy-behind") return confirmation(s);
+    if (waiting?.for !== "gate" || rollout.gateMs === null || !s.isDue(since + rollout.gateMs)) return undefined;
+    return [
+      advance(s.deployment, "gate-expired", "rolling-back", { reason: `nobody approved it within ${rollout.gateMs / 1_000} s` }),
+    ];
+  },
+
+  holding({ world, service, sides, deployment, isDue }, candidate) {
+    const { ready, size } = candidate;
+    if (sides.stable !== undefined && unreadyOf(candidate, deployment.row) !== undefined) return undefined;
+    const { stage, since, rollout } = deployment.row;
+    const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
+    // Services that are released together keep their way back until all have come this far.
+    const waits = siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
+    return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs)
+      ? release(service.id, deployment, "hold-elapsed")
+      : undefined;
+  },
+
+  "rolling-back"({ world, service, sides, deployment, isRouted, isDue }, candidate) {
+    const { stable, running } = sides;
+    const { since, rollout, reason: why } = deployment.row;
+    // The old release grows back. If it cannot, the candidate must not keep its share for ever.
+    if (running.length > 1 && stable !== undefined && stable.ready.length > 0)
+      return isDue(since + rollout.startMs) ? [advance(deployment, "rolled-back", "rolled-back")] : undefined;
+    const needs =
+      stable === undefined || service.row.removing
+        ? 0
+        : stable.workload === candidate.workload
+          ? stable.size
+          : Math.min(1, stable.size);
+    if ((stable?.ready.length ?? 0) >= needs)
+      return isRouted && hasOnly(world, service.id, running) ? [advance(deployment, "rolled-back", "rolled-back")] : undefined;
+    // A broken stable release must not hold up its replacement.
+    const isAwaited = world.countBy(deployments, "open", service.id) > 1 || service.row.restored !== null;
+    if (!isAwaited && !isDue(since + rollout.deadlineMs)) return undefined;
+    const stays = running.length > 1;
+    const reason = `${why}; the release before is not healthy either${stays ? ", so this one serves on" : ""}`;
+    return [
+      advance(deployment, "stable-unhealthy", "failed", { reason }),
+      ...(stays ? [ServiceReleased.of(service.id, { release: candidate.release })] : []),
+    ];
+  },
+};
+
+function confirmation({ world, service, deployment, isRouted }: Situation): Next {
+  if (!isRouted || !isConfirmed(world, service.id)) return undefined;
+  return [advance(deployment, "routing-confirmed", isLastStep(deployment.row) ? "holding" : "observing")];
+}
+
+const siblingsOf = (world: World, { row }: Deployment): readonly Deployment[] =>
+  row.together.flatMap((id) => world.get(deployments, id) ?? []).filter((each) => each.row.requestedAt === row.requestedAt);

@@ -1,0 +1,49 @@
+/** A blueprint's numbers belong to the release that comes with them: the stable side keeps its own, and a rollback returns to those. */
+import { deploymentsOf } from "../deployment/state.ts";
+import { isForward } from "../deployment/transitions.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { floorOf, type Settings } from "../release/release.ts";
+import { ServiceDeclared, ServiceScaled, type Sizing } from "./events.ts";
+import type { Service, ServiceRow } from "./state.ts";
+
+type Size = Omit<typeof ServiceScaled.Type, "type" | "v" | "id" | "cause">;
+
+/** As the stable release has it. */
+export function stableSizing({ before, total, floor, settings }: ServiceRow): Sizing {
+  return before === undefined
+    ? { total, floor, settings }
+    : { ...before, settings: { ...before.settings, rollout: settings.rollout } };
+}
+
+/** What a blueprint with these settings leads to. `candidate`: the one that it brings or finds. */
+export function sizeAfter(row: ServiceRow | undefined, settings: Settings, candidate: "new" | "under-way" | "none"): Size {
+  if (row === undefined) return { total: settings.instances, floor: floorOf(settings) };
+  const before = stableSizing(row);
+  const size = sizeFrom(candidate === "under-way" ? row : before, settings);
+  const isSame = isSameJson(before, { ...size, settings: { ...settings, rollout: before.settings.rollout } });
+  return candidate === "none" || row.stable === null || isSame ? size : { ...size, before };
+}
+
+/** A total from `aether scale` stays until the blueprint's own numbers change. */
+function sizeFrom({ total, floor: kept, settings: old }: Sizing, settings: Settings): Size {
+  const floor = floorOf(settings);
+  // What the load has added is taken away only by scaling.
+  if (old.instances !== settings.instances || old.scaling?.min !== settings.scaling?.min)
+    return { total: Math.max(settings.instances, (settings.scaling && total) ?? 0), floor };
+  return old.minAvailable === settings.minAvailable ? { total, floor: kept } : { total: Math.max(total, floor), floor };
+}
+
+export const hasSize = (row: ServiceRow, { total, floor, before }: Size): boolean =>
+  total === row.total && floor === row.floor && isSameJson(before ?? null, row.before ?? null);
+
+/** Empty while a deployment may still complete. */
+export function sizeReturned(world: World, { id, row }: Service): readonly DomainEvent[] {
+  if (row.before === undefined || deploymentsOf(world, id, "open").some((each) => isForward(each.row.state))) return [];
+  const [{ application, tenant, stage }, { total, floor, settings }] = [row, stableSizing(row)];
+  return [
+    ServiceDeclared.of(id, { application, tenant, stage, settings }),
+    ServiceScaled.of(id, { total, floor, cause: "the release was taken back" }),
+  ];
+}

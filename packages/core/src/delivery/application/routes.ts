@@ -1,0 +1,145 @@
+/** The routes of applications and deployments. */
+import * as Schema from "effect/Schema";
+import * as steering from "../deployment/commands.ts";
+import { Judgement } from "../deployment/judge.ts";
+import { deployments } from "../deployment/state.ts";
+import type { Command } from "../../kernel/command.ts";
+import { consistency, Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { serviceOf } from "../release/release.ts";
+import * as commands from "./commands.ts";
+import { noService } from "./service-rules.ts";
+import { DeploymentShown, DeploymentSummary, ServiceShown } from "./shapes.ts";
+import { showDeployment, showService, summarise } from "./show.ts";
+import { services, visibleService } from "./state.ts";
+import { noDeployment } from "./steering-rules.ts";
+
+const read = { method: "GET", roles: readers, tenants: "own" } as const;
+const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;
+const [byName, byId] = [{ name: Schema.String }, { id: Schema.String }];
+
+export const applicationRoutes = routeGroup("applications", "The services that blueprints describe.", {
+  deploy: route({
+    ...write,
+    method: "PUT",
+    path: "/v1/applications/{name}",
+    summary: "Deploy a blueprint",
+    description: "`answer` says for each service what is done, and names its deployment.",
+    params: byName,
+    payload: Schema.Struct(commands.deployFields),
+    command: (_world, { params, payload }) => commands.DeployApplication.unparsed(params.name, payload),
+  }),
+  list: route({
+    ...read,
+    path: "/v1/app-services",
+    summary: "The services of all applications",
+    query: listQuery,
+    success: named("ApplicationServices", Schema.Struct({ index: Count, services: Schema.Array(ServiceShown), ...nextPage })),
+    list: {
+      name: "services",
+      tables: [services],
+      show: (_rows, id, { caller, now }, world) => {
+        const service = visibleService(world, caller, id);
+        return service && showService(world, service, now);
+      },
+    },
+  }),
+  get: route({
+    ...read,
+    path: "/v1/app-services/{name}",
+    summary: "One service",
+    params: byName,
+    query: consistency,
+    success: ServiceShown,
+    read: (world, { params: { name }, caller, now }) => {
+      const service = visibleService(world, caller, name);
+      return service === undefined ? noService(world, caller, name) : showService(world, service, now);
+    },
+  }),
+  scale: route({
+    ...write,
+    path: "/v1/app-services/{name}/scale",
+    summary: "Set the number of a service's instances",
+    params: byName,
+    payload: Schema.Struct(commands.scaleFields),
+    command: (_world, { params, payload }) => commands.ScaleService.unparsed(params.name, payload),
+  }),
+  revert: route({
+    ...write,
+    path: "/v1/app-services/{name}/revert",
+    summary: "Deploy an earlier release again",
+    params: byName,
+    payload: Schema.Struct(commands.revertFields),
+    command: (_world, { params, payload }) => commands.RevertService.unparsed(params.name, payload),
+  }),
+  remove: route({
+    ...write,
+    method: "DELETE",
+    path: "/v1/app-services/{name}",
+    summary: "Drain a service and remove it; its volumes stay",
+    params: byName,
+    command: (_world, { params }) => commands.RemoveService.unparsed(params.name, {}),
+  }),
+});
+
+const verb = (word: string, summary: string, command: { unparsed(id: string, fields: object): Command }) =>
+  route({
+    ...write,
+    path: `/v1/deployments/{id}/${word}`,
+    summary,
+    params: byId,
+    payload: Schema.Struct(steering.reasonField),
+    command: (_world, { params, payload }) => command.unparsed(params.id, payload),
+  });
+
+export const deploymentRoutes = routeGroup("deployments", "Releases on their way, and the last 20 of each service.", {
+  list: route({
+    ...read,
+    path: "/v1/deployments",
+    summary: "The deployments",
+    query: listQuery,
+    success: named("Deployments", Schema.Struct({ index: Count, deployments: Schema.Array(DeploymentSummary), ...nextPage })),
+    list: {
+      name: "deployments",
+      tables: [deployments],
+      show: (rows, id, { caller }, world) => {
+        const [service, deployment] = [visibleService(world, caller, serviceOf(id)), rows.get(deployments, id)];
+        return service && deployment && summarise(service, deployment);
+      },
+    },
+  }),
+  get: route({
+    ...read,
+    path: "/v1/deployments/{id}",
+    summary: "One deployment with its sides and its timeline",
+    params: byId,
+    query: consistency,
+    success: DeploymentShown,
+    read: (world, { params: { id }, caller, now }) => {
+      const [service, deployment] = [visibleService(world, caller, serviceOf(id)), world.get(deployments, id)];
+      return service === undefined || deployment === undefined
+        ? noDeployment(id)
+        : showDeployment(world, service, deployment, now);
+    },
+  }),
+  traffic: route({
+    ...read,
+    path: "/v1/deployments/{id}/traffic",
+    summary: "Both sides' counts in the current stage, read from the entrances now",
+    description: "`judgement` is null while no stage is measured, or no entrance answers.",
+    params: byId,
+    success: named("DeploymentTraffic", Schema.Struct({ judgement: Schema.NullOr(Judgement) })),
+  }),
+  promote: route({
+    ...write,
+    path: "/v1/deployments/{id}/promote",
+    summary: "End the current stage or wait",
+    params: byId,
+    payload: Schema.Struct(steering.promoteFields),
+    command: (_world, { params, payload }) => steering.PromoteDeployment.unparsed(params.id, payload),
+  }),
+  pause: verb("pause", "Stay at the current split", steering.PauseDeployment),
+  resume: verb("resume", "Go on after a pause, or observe the stage again", steering.ResumeDeployment),
+  rollback: verb("rollback", "Return the traffic, then stop the candidate", steering.RollBackDeployment),
+  complete: verb("complete", "End the hold, and stop the old instances", steering.CompleteDeployment),
+});

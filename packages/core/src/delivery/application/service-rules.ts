@@ -1,0 +1,103 @@
+/** Scaling, going back to an earlier release, removal, and the leader's steps. */
+import { DeploymentRequested } from "../deployment/events.ts";
+import { deploymentsOf } from "../deployment/state.ts";
+import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { deploymentId, runsTheSame, type Release } from "../release/release.ts";
+import { fastRollout } from "../release/rollout.ts";
+import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
+import { specRefusal } from "../../workloads/tenant/policy.ts";
+import * as commands from "./commands.ts";
+import { releaseRefusal } from "./deploy-rule.ts";
+import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
+import { isOwn } from "./history.ts";
+import { revertJobs } from "./job-changes.ts";
+import { numbered, planService } from "./plan.ts";
+import { hasSize } from "./resizing.ts";
+import { services, visibleService, type Service } from "./state.ts";
+
+export function noService(world: World, caller: Identity, name: string): Rejection {
+  const isPlain = visibleWorkload(world, caller, name) !== undefined;
+  const hint = isPlain ? "that is a workload: change replicas in its file, then: aether run FILE" : "see: aether app list";
+  return reject("not_found", `there is no service ${name}`, hint);
+}
+
+export const serviceRules = [
+  commands.ScaleService.decidedBy(
+    withService(({ id, row }, { total, floor = row.floor, cause }, world, { actor }) => {
+      const least = row.settings.minAvailable ?? 0;
+      if (Math.min(total, floor) < least)
+        return reject(
+          "conflict",
+          `the blueprint of ${id} has min_available = ${least}`,
+          "lower it there first, then: aether deploy FILE",
+        );
+      if (total < floor)
+        return reject("conflict", `${id} has a floor of ${floor} instances`, `aether app scale ${id} --instances N sets it`);
+      // Scaling may have decided just before an operator stopped the service.
+      const isLate = row.total === 0 && actor.role === "member" && floor === 0;
+      // A person's number holds for both sides, and for good. The load only adds to the stable side.
+      const before = actor.role === "member" && row.before && { ...row.before, total: Math.max(total, row.before.total) };
+      const size = { total, floor, ...(before && { before }) };
+      if (isLate || hasSize(row, size)) return { events: [] };
+      const refusal = total > row.total && row.stable !== null ? specRefusal(world, actor, row.stable.spec) : null;
+      return refusal ?? { events: [ServiceScaled.of(id, { ...size, cause })] };
+    }),
+  ),
+  commands.RevertService.decidedBy(
+    withService(({ id, row }, { to }, world, context) => {
+      const open = deploymentsOf(world, id, "open").find((each) => each.row.state !== "draining");
+      if (open !== undefined)
+        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether app cancel ${open.id}`);
+      const earlier = earlierRelease(world, { id, row }, to);
+      if (earlier === null) {
+        const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;
+        return reject("not_found", message, `see: aether app history ${id}`);
+      }
+      if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
+        return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
+      const release = numbered(world, id, earlier);
+      const deployment = deploymentId(id, release.number);
+      const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
+      const jobs =
+        releaseRefusal(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
+      return "rejected" in jobs
+        ? jobs
+        : { events: [DeploymentRequested.of(deployment, request), ...jobs], answer: { deployment } };
+    }),
+  ),
+  commands.RemoveService.decidedBy((world, { id }, context) => {
+    const service = visibleService(world, context.actor, id);
+    if (service === undefined) return noService(world, context.actor, id);
+    return actorRefusal(world, context) ?? { events: service.row.removing ? [] : [ServiceRemovalOrdered.of(id, {})] };
+  }),
+  commands.ReconcileService.decidedBy((world, { id }, { at }) => {
+    const service = world.get(services, id);
+    return { events: service === undefined ? [] : planService(world, service, at).events };
+  }),
+];
+
+/** Only one that has completed. After a restore into a new cluster no deployment is on record. */
+function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: number | undefined): Release | null {
+  const { stable, previous } = service.row;
+  const all = deploymentsOf(world, service.id).flatMap((each) => (isOwn(service, each) ? [each.row] : []));
+  // A restored service's history may go on after the backup.
+  const isWanted = ({ number }: Release): boolean => (to === undefined ? number < (stable?.number ?? Infinity) : number === to);
+  const hasFailed = all.some(({ release, state }) => release.number === previous?.number && state === "failed");
+  const completed = all.filter(({ state }) => state === "completed").map(({ release }) => release);
+  return [...(previous === null || hasFailed ? [] : [previous]), ...completed].find(isWanted) ?? null;
+}
+
+function withService<C extends Command>(
+  rule: (service: Service, command: C, world: World, context: DecideContext) => Decision,
+): Decide<C> {
+  return (world, command, context) => {
+    const service = visibleService(world, context.actor, command.id);
+    if (service === undefined) return noService(world, context.actor, command.id);
+    if (service.row.removing)
+      return reject("conflict", `${command.id} is being removed`, "when that has ended: aether deploy FILE");
+    return actorRefusal(world, context) ?? rule(service, command, world, context);
+  };
+}

@@ -1,0 +1,147 @@
+/** What the API says of applications and deployments. */
+import * as Schema from "effect/Schema";
+import { Cause } from "../deployment/events.ts";
+import { Judgement } from "../deployment/judge.ts";
+import { states, waitReasons } from "../deployment/transitions.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { Rollout, Step, Strategy } from "../release/rollout.ts";
+import { Route } from "../routing/spec.ts";
+
+const [Text, Texts] = [Schema.String, Schema.Array(Schema.String)];
+const maybe = Schema.NullOr;
+
+const job = { name: Text, schedule: maybe(Text), before: Texts };
+
+const JobPlanned = Schema.Struct({
+  ...job,
+  /** `run`: once, before its deployments begin. The others take effect when all of its deployments have become stable. */
+  action: Schema.Literals(["run", "add", "update", "remove", "none"]),
+  deployments: Texts,
+});
+export type JobPlanned = typeof JobPlanned.Type;
+
+const JobShown = Schema.Struct({
+  ...job,
+  /** That of its workload. */
+  state: Text,
+  outcome: maybe(Text),
+  nextRunAt: maybe(Count),
+  overdueSince: maybe(Count),
+  /** Deployments under way that bring a change of it. */
+  changesWith: Texts,
+});
+export type JobShown = typeof JobShown.Type;
+
+export const DeployPlan = Schema.Struct({
+  services: Schema.Array(
+    Schema.Struct({
+      name: Text,
+      /** `amend`: without new instances. `under-way`: this release is being deployed already. */
+      action: Schema.Literals(["release", "amend", "under-way", "none"]),
+      deployment: maybe(Text),
+      /** Fields in which it differs from the stable release. */
+      changes: Texts,
+      total: Count,
+      /** Null for a new service. */
+      totalBefore: maybe(Count),
+      rollout: Rollout,
+    }),
+  ),
+  /** Absent if there are none. */
+  jobs: Schema.optionalKey(Schema.Array(JobPlanned)),
+  /** Deployments that are rolled back for it. */
+  replaced: Texts,
+  /** Services of the application that the blueprint lacks. They run on. */
+  missing: Texts,
+  /** What will not work, each with its remedy. */
+  warnings: Texts,
+});
+export type DeployPlan = typeof DeployPlan.Type;
+
+/** Shares are in 1/10,000. */
+const SideShown = Schema.Struct({ release: Count, version: Text, workload: Text, ready: Count, desired: Count, share: Count });
+export type SideShown = typeof SideShown.Type;
+
+export const DeploymentSummary = named(
+  "DeploymentSummary",
+  Schema.Struct({
+    id: Text,
+    application: Text,
+    service: Text,
+    release: Count,
+    version: Text,
+    workload: Text,
+    from: maybe(Count),
+    cause: Cause,
+    strategy: Strategy,
+    state: Schema.Literals(states),
+    waitsFor: maybe(Schema.Literals(waitReasons)),
+    /** From 1. */
+    step: Count,
+    steps: Schema.Array(Step),
+    split: Count,
+    reason: Text,
+    by: Text,
+    requestedAt: Count,
+    since: Count,
+    /** When its stage or hold is over. */
+    until: maybe(Count),
+    together: Texts,
+  }),
+);
+export type DeploymentSummary = typeof DeploymentSummary.Type;
+
+export const DeploymentShown = named(
+  "Deployment",
+  Schema.Struct({
+    ...DeploymentSummary.fields,
+    /** While it is under way. */
+    stable: maybe(SideShown),
+    candidate: maybe(SideShown),
+    /** While something keeps its instances from starting: when it is rolled back if that lasts. */
+    rollsBackAt: maybe(Count),
+    /** The last that was recorded. */
+    judgement: maybe(Judgement),
+    timeline: Schema.Array(
+      Schema.Struct({
+        at: Count,
+        by: maybe(Text),
+        what: Text,
+        step: Count,
+        text: Text,
+        judgement: Schema.optionalKey(Judgement),
+      }),
+    ),
+  }),
+);
+export type DeploymentShown = typeof DeploymentShown.Type;
+
+export const ServiceShown = named(
+  "ApplicationService",
+  Schema.Struct({
+    name: Text,
+    application: Text,
+    tenant: maybe(Text),
+    stage: maybe(Text),
+    /** `empty`: no release has completed. */
+    state: Schema.Literals(["running", "degraded", "deploying", "empty", "removing"]),
+    release: maybe(Count),
+    version: maybe(Text),
+    previous: maybe(Count),
+    ready: Count,
+    total: Count,
+    floor: Count,
+    scaled: maybe(Schema.Struct({ at: Count, by: Text, cause: Text })),
+    /** Why instances are missing. */
+    trouble: maybe(Text),
+    routes: Schema.Array(Route),
+    /** Its routes as they are reached through the first entrance. */
+    addresses: Texts,
+    sides: Schema.Array(SideShown),
+    /** Of its application. Absent if there are none. */
+    jobs: Schema.optionalKey(Schema.Array(JobShown)),
+    /** The newest. */
+    deployment: maybe(DeploymentSummary),
+  }),
+);
+export type ServiceShown = typeof ServiceShown.Type;

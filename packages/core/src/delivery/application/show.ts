@@ -1,0 +1,120 @@
+/** Services and deployments for readers. */
+import { deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { allows } from "../deployment/transitions.ts";
+import type { World } from "../../kernel/world.ts";
+import { workloadName } from "../release/release.ts";
+import { whole } from "../release/rollout.ts";
+import { addressesOf } from "./addresses.ts";
+import { deadlineOf, hindranceOf, preparationText } from "./health.ts";
+import { summaryOf } from "../../workloads/scheduler/show.ts";
+import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { jobGateOf } from "./job-gate.ts";
+import { jobsOf } from "./jobs.ts";
+import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
+import { sidesOf, type Side, type Sides } from "./sides.ts";
+import type { Service } from "./state.ts";
+import { stageEnd } from "./verdict-rules.ts";
+
+export function showService(world: World, service: Service, now: number): ServiceShown {
+  const { application, tenant, stage, total, floor, scaled, stable, previous, removing } = service.row;
+  const sides = sidesOf(world, service);
+  const [newest] = deploymentsOf(world, service.id);
+  const short = sides.running.find(({ ready, size }) => ready.length < size);
+  const routes = sides.running[0]?.release.routes ?? [];
+  const jobs = jobsOf(world, service.row).map((job) => showJob(world, job, now));
+  const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
+  return {
+    name: service.id,
+    application,
+    tenant,
+    stage,
+    state: removing
+      ? "removing"
+      : isDeploying
+        ? "deploying"
+        : stable === null
+          ? "empty"
+          : short === undefined
+            ? "running"
+            : "degraded",
+    release: stable?.number ?? null,
+    version: stable?.version ?? null,
+    previous: previous?.number ?? null,
+    ready: sides.running.reduce((sum, { ready }) => sum + ready.length, 0),
+    total,
+    floor,
+    scaled,
+    trouble: short === undefined ? null : preparationText(world, short, now),
+    routes,
+    addresses: addressesOf(world, routes),
+    sides: sides.running.map((side) => showSide(side, sides)),
+    ...(jobs.length > 0 && { jobs }),
+    deployment: newest === undefined ? null : summarise(service, newest),
+  };
+}
+
+function showJob(world: World, job: Workload, now: number): JobShown {
+  const { name, state, outcome, nextRunAt, overdueSince = null } = summaryOf(world, job, now);
+  const { schedule, before = [] } = job.row.spec;
+  const changesWith = job.row.staged?.deployments ?? [];
+  return { name, schedule: schedule?.cron ?? null, before, state, outcome, nextRunAt, overdueSince, changesWith };
+}
+
+export function summarise(service: Service, { id, row }: Deployment): DeploymentSummary {
+  const { release, rollout, from, cause, state, reason, by, requestedAt, since, together } = row;
+  const until = state === "holding" ? (row.stage?.since ?? since) + rollout.holdMs : stageEnd(row);
+  return {
+    id,
+    application: service.row.application,
+    service: service.id,
+    release: release.number,
+    version: release.version,
+    workload: workloadName(service.id, release),
+    from,
+    cause,
+    strategy: rollout.strategy,
+    state,
+    waitsFor: row.waiting?.for ?? null,
+    step: row.step + 1,
+    steps: rollout.steps,
+    split: allows(state, "rollback-requested") || state === "draining" || state === "completed" ? (row.split ?? 0) : 0,
+    reason,
+    by,
+    requestedAt,
+    since,
+    until: until === Infinity ? null : until,
+    together,
+  };
+}
+
+export function showDeployment(world: World, service: Service, deployment: Deployment, now: number): DeploymentShown {
+  const { state, timeline } = deployment.row;
+  const sides = sidesOf(world, service);
+  const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
+  const gate = state === "queued" ? jobGateOf(world, service, deployment, now) : undefined;
+  const isHindered = state === "preparing" && candidate !== undefined && hindranceOf(world, candidate, now) !== undefined;
+  return {
+    ...summarise(service, deployment),
+    ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
+    ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
+    ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
+    stable: stable === undefined ? null : showSide(stable, sides),
+    candidate: candidate === undefined ? null : showSide(candidate, sides),
+    rollsBackAt: isHindered ? deadlineOf(world, candidate, deployment.row, now).at : null,
+    judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
+    timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
+  };
+}
+
+function showSide(side: Side, { candidate, running, split }: Sides): SideShown {
+  const { release, workload, ready, size } = side;
+  const share = side === candidate ? (split ?? 0) : whole - (split ?? 0);
+  return {
+    release: release.number,
+    version: release.version,
+    workload,
+    ready: ready.length,
+    desired: running.includes(side) ? size : 0,
+    share,
+  };
+}

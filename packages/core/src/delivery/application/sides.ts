@@ -1,0 +1,102 @@
+/** What a service's rows ask for: which releases run, how large, and with what share of the traffic. */
+import { activeOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { World } from "../../kernel/world.ts";
+import { placements, type Placement } from "../../workloads/placement/state.ts";
+import { workloadName, type Release } from "../release/release.ts";
+import { instancesFor, whole } from "../release/rollout.ts";
+import { isReady } from "../../workloads/scheduler/instances.ts";
+import { templateAt, workloads } from "../../workloads/workload/state.ts";
+import type { Service } from "./state.ts";
+
+export interface Side {
+  readonly release: Release;
+  readonly workload: string;
+  /** It is to have the slots below this. */
+  readonly size: number;
+  /** Those that run this release. */
+  readonly placements: readonly Placement[];
+  /** The newest ready placement of each of its slots. */
+  readonly ready: readonly Placement[];
+}
+
+export interface Sides {
+  readonly deployment: Deployment | undefined;
+  readonly stable: Side | undefined;
+  /** Undefined from `draining` on, when it has become the stable side. */
+  readonly candidate: Side | undefined;
+  /** The sides that are to run, stable first. Of two that share a workload it holds one. */
+  readonly running: readonly Side[];
+  /** The candidate's share of requests. Null: it gets none, also by a rule. */
+  readonly split: number | null;
+}
+
+export function sidesOf(world: World, service: Service): Sides {
+  const { total, stable: release, removing, before } = service.row;
+  const deployment = activeOf(world, service.id);
+  const row = deployment?.row.state === "draining" ? undefined : deployment?.row;
+  const kept = before?.total ?? total;
+  const stable = release === null ? undefined : sideOf(world, service.id, release, stableSize(kept, row));
+  // In place, the surplus must outlast a release that fails.
+  const size = release?.inPlace === true && row?.release.inPlace === true ? Math.max(total, kept) : total;
+  const candidate = row && sideOf(world, service.id, row.release, instancesFor(size, stepOf(row).size));
+  const only = (side: Side | undefined): Sides => ({
+    deployment,
+    stable,
+    candidate,
+    running: side === undefined ? [] : [side],
+    split: null,
+  });
+  if (removing) return only(undefined);
+  if (row === undefined || candidate === undefined) return only(stable);
+  const isShared = stable?.workload === candidate.workload;
+  if (row.state !== "rolling-back") {
+    if (isShared || stable === undefined) return { ...only(candidate), split: row.split };
+    const isAlone = (side: Side, other: Side): boolean => side.ready.length > 0 && other.ready.length === 0;
+    // A candidate that has not been given traffic does not get it by the stable side's failure.
+    const split =
+      row.split === null || row.split === 0
+        ? row.split
+        : isAlone(stable, candidate)
+          ? 0
+          : isAlone(candidate, stable)
+            ? whole
+            : row.split;
+    return { ...only(stable), running: [stable, candidate], split };
+  }
+  if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
+  // Traffic stays where healthy instances are.
+  if (stable.ready.length === 0 && stable.size > 0) return { ...only(stable), running: [stable, candidate], split: whole };
+  if (!row.rollout.shrinks || stable.ready.length >= stable.size) return only(stable);
+  const rest = standIns(candidate, stable.size - stable.ready.length);
+  const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
+  return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
+}
+
+/** The candidate of a rolling rollback keeps one instance for each that the stable side still lacks. The others make room for those. */
+function standIns(candidate: Side, lacking: number): Side {
+  const ready = candidate.ready.toSorted((a, b) => Number(a.row.slot) - Number(b.row.slot)).slice(0, lacking);
+  return { ...candidate, ready, size: Number(ready.at(-1)?.row.slot) + 1 };
+}
+
+function stableSize(total: number, row: DeploymentRow | undefined): number {
+  if (row?.rollout.shrinks !== true || row.state === "rolling-back") return total;
+  return Math.min(total, Math.max(1, instancesFor(total, whole - (row.confirmed ?? 0))));
+}
+
+function sideOf(world: World, service: string, release: Release, size: number): Side {
+  const workload = workloadName(service, release);
+  const owner = world.get(workloads, workload)?.row;
+  if (owner?.spec.service !== service) return { release, workload, size, placements: [], ready: [] };
+  const revisions = [owner, ...owner.earlier]
+    .map(({ revision }) => revision)
+    .filter((each) => isSameJson(templateAt(owner, each), release.spec.template));
+  const own = world.by(placements, "workload", workload).filter(({ row }) => revisions.includes(row.revision));
+  return { release, workload, size, placements: own, ready: newestReady(world, own, size) };
+}
+
+/** One for each slot below `size`. An instance that has moved is left to its new placement. */
+export function newestReady(world: World, all: readonly Placement[], size: number): readonly Placement[] {
+  const ready = all.filter((each) => Number(each.row.slot) < size && isReady(world, each));
+  return [...new Map(ready.toSorted((a, b) => a.row.serial - b.row.serial).map((each) => [each.row.slot, each])).values()];
+}

@@ -1,0 +1,95 @@
+/** A service of an application. An application is no row: it is the services that name it. */
+import { foreignEvent, type EventContext, type Identity } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import { floorOf, runsTheSame, type Release } from "../release/release.ts";
+import { artifactsOf } from "../../workloads/spec/artifacts.ts";
+import type { Desired, ServiceEvent, Sizing } from "./events.ts";
+
+export interface ServiceRow extends Omit<Desired, "release"> {
+  /** Null until the first deployment has completed. */
+  readonly stable: Release | null;
+  readonly previous: Release | null;
+  /** What a restore has brought, until its deployment is requested. */
+  readonly restored: Release | null;
+  /** The last change of the total or the floor. */
+  readonly scaled: { readonly at: number; readonly by: string; readonly cause: string } | null;
+  /** The stable release's, while a candidate has other numbers. */
+  readonly before?: Sizing;
+  readonly removing: boolean;
+}
+export type Service = Stored<ServiceRow>;
+
+export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling"> = {
+  name: "app-service",
+  indexes: {
+    application: ({ application }) => [application],
+    tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
+    scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),
+    artifact: ({ stable, previous, restored, settings }) => [
+      ...new Set(
+        [stable, previous, restored]
+          .flatMap((each) => (each === null ? [] : artifactsOf(each.spec.template).map(({ digest }) => digest)))
+          .concat(settings.scaling?.model?.digest ?? []),
+      ),
+    ],
+  },
+};
+
+export function visibleService(world: World, caller: Pick<Identity, "name">, name: string): Service | undefined {
+  const service = world.get(services, name);
+  return sees(caller, service?.row.tenant) ? service : undefined;
+}
+
+const fresh = { stable: null, previous: null, restored: null, scaled: null, removing: false } as const;
+
+const settled = ({ before: _before, ...row }: ServiceRow): ServiceRow => row;
+
+export function evolveService(
+  row: ServiceRow | undefined,
+  event: ServiceEvent,
+  { at, actor }: EventContext,
+): ServiceRow | undefined {
+  if (event.type === "ServiceDeclared") {
+    const { application, tenant, stage, settings } = event;
+    return {
+      ...(row ?? { ...fresh, total: settings.instances, floor: floorOf(settings) }),
+      application,
+      tenant,
+      stage,
+      settings,
+    };
+  }
+  if (event.type === "ServiceRestored") {
+    const { type: _type, v: _v, id: _id, release, interrupts, ...declared } = event;
+    if (row === undefined) return { ...fresh, ...declared, stable: release };
+    const amends = release !== null && row.stable !== null && runsTheSame(release, row.stable);
+    const stable = amends ? { ...release, number: row.stable.number } : row.stable;
+    return {
+      ...settled(row),
+      ...declared,
+      stable,
+      restored: amends ? (interrupts === true ? stable : null) : release,
+      removing: false,
+    };
+  }
+  if (row === undefined) throw new Error(`${event.type} of service ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "ServiceScaled": {
+      const { total, floor, cause, before } = event;
+      return { ...settled(row), total, floor, scaled: { at, by: actor.name, cause }, ...(before && { before }) };
+    }
+    case "ServiceReleased":
+      return row.stable?.number === event.release.number
+        ? { ...row, stable: event.release }
+        : { ...settled(row), stable: event.release, previous: row.stable };
+    case "ServiceRestoreBegun":
+      return { ...row, restored: null };
+    case "ServiceRemovalOrdered":
+      return { ...row, restored: null, removing: true };
+    case "ServiceRemoved":
+      return undefined;
+    default:
+      throw foreignEvent("app-service", event);
+  }
+}

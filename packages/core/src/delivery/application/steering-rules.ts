@@ -1,0 +1,116 @@
+/** What a person may do to a deployment that is under way. */
+import * as commands from "../deployment/commands.ts";
+import { advance, deployments, isLastStep, phaseOf, type Deployment } from "../deployment/state.ts";
+import { allows, isFinal, type State } from "../deployment/transitions.ts";
+import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { serviceOf } from "../release/release.ts";
+import { percentText } from "../release/rollout.ts";
+import { release } from "./progress.ts";
+import { visibleService } from "./state.ts";
+
+const nothing: Decision = { events: [] };
+
+export const noDeployment = (id: string): Rejection =>
+  reject("not_found", `there is no deployment ${id}`, "see: aether app deployment list");
+
+export const visibleDeployment = (world: World, caller: Identity, id: string): Deployment | undefined =>
+  visibleService(world, caller, serviceOf(id)) && world.get(deployments, id);
+
+export const steeringRules = [
+  commands.PromoteDeployment.decidedBy(
+    withDeployment((deployment, { full = false, force = false, reason }) => {
+      const { id, row } = deployment;
+      const phase = phaseOf(row);
+      if (!allows(row.state, "promoted") || (phase !== "preparing" && isLastStep(row))) return illegal(deployment, "promoted");
+      const { verdict, why } = row.stage?.judged ?? {};
+      if (verdict === "worse" && !force)
+        return reject("conflict", `${id} is worse than the release before: ${why}`, "add --force to promote it all the same");
+      const step = full ? row.rollout.steps.length - 1 : phase === "preparing" ? row.step : row.step + 1;
+      return { events: [advance(deployment, "promoted", "preparing", { step, reason: noted("promoted", reason) })] };
+    }),
+  ),
+  commands.PauseDeployment.decidedBy(
+    withDeployment((deployment, { reason }) => {
+      if (deployment.row.state === "waiting") return pauseRefusal(deployment) ?? nothing;
+      if (!allows(deployment.row.state, "pause-requested")) return illegal(deployment, "paused");
+      return {
+        events: [advance(deployment, "pause-requested", "waiting", { waitsFor: "paused", reason: noted("paused", reason) })],
+      };
+    }),
+  ),
+  commands.ResumeDeployment.decidedBy(
+    withDeployment((deployment, { reason }) => {
+      const { id, row } = deployment;
+      if (row.waiting === null) return allows(row.state, "pause-requested") ? nothing : illegal(deployment, "resumed");
+      if (row.waiting.for === "gate")
+        return reject("illegal_transition", `${id} waits at a gate`, `to open it: aether app promote ${id}`);
+      return { events: [advance(deployment, "resume-requested", row.waiting.in, { reason: noted("resumed", reason) })] };
+    }),
+  ),
+  commands.RollBackDeployment.decidedBy(
+    withDeployment((deployment, { reason }) => {
+      if (["rolling-back", "rolled-back", "cancelled"].includes(deployment.row.state)) return nothing;
+      const events = abort(deployment, noted("rolled back by request", reason));
+      return events.length === 0 ? illegal(deployment, "rolled back") : { events };
+    }),
+  ),
+  commands.CompleteDeployment.decidedBy(
+    withDeployment((deployment, { reason }) => {
+      const { id, row } = deployment;
+      if (row.state === "draining" || row.state === "completed") return nothing;
+      if (phaseOf(row) === "holding")
+        return { events: release(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)) };
+      if (!allows(row.state, "promoted")) return illegal(deployment, "completed");
+      const hint = `first give it all requests: aether app promote ${id} --full`;
+      return reject("illegal_transition", `${id} has only ${percentText(row.confirmed ?? 0)} of the traffic`, hint);
+    }),
+  ),
+];
+
+/** No events if it is too late, or it is on its way back already. */
+export function abort(deployment: Deployment, reason: string): readonly DomainEvent[] {
+  if (deployment.row.state === "queued") return [advance(deployment, "cancelled", "cancelled", { reason })];
+  return allows(deployment.row.state, "rollback-requested")
+    ? [advance(deployment, "rollback-requested", "rolling-back", { reason })]
+    : [];
+}
+
+/** These waits end by themselves, and a pause would not prevent that. */
+function pauseRefusal({ id, row: { waiting, rollout } }: Deployment): Rejection | undefined {
+  if (waiting?.for === "proxy-behind")
+    return reject(
+      "illegal_transition",
+      `${id} waits for an entrance, and goes on when that confirms`,
+      "pause it then; see: aether ingress route list",
+    );
+  if (waiting?.for !== "gate" || rollout.gateMs === null) return undefined;
+  const hint = `to go on: aether app promote ${id}; to go back: aether app cancel ${id}`;
+  return reject(
+    "illegal_transition",
+    `${id} waits at a gate, and a pause cannot stop its gate_timeout of ${rollout.gateMs / 1_000} s`,
+    hint,
+  );
+}
+
+const noted = (what: string, reason = ""): string => (reason === "" ? what : `${what}: ${reason}`);
+
+function illegal({ id, row }: Deployment, done: string): Rejection {
+  const back = `to go back to the release before: aether app rollback ${serviceOf(id)}`;
+  const hints: Partial<Record<State, string>> = {
+    holding: `to end the hold: aether app complete ${id}`,
+    draining: back,
+    completed: back,
+  };
+  const usual = isFinal(row.state) ? "to try again: aether deploy FILE" : `follow it: aether app status ${id} --watch`;
+  return reject("illegal_transition", `${id} is ${row.state}, and cannot be ${done}`, hints[phaseOf(row)] ?? usual);
+}
+
+function withDeployment<C extends Command>(rule: (deployment: Deployment, command: C) => Decision): Decide<C> {
+  return (world, command, context) => {
+    const deployment = visibleDeployment(world, context.actor, command.id);
+    return deployment === undefined ? noDeployment(command.id) : (actorRefusal(world, context) ?? rule(deployment, command));
+  };
+}

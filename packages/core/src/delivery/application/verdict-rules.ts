@@ -1,0 +1,63 @@
+/** What follows from the leader's measurements. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
+import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
+import { judge, type Judgement, type Limits } from "../deployment/judge.ts";
+import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { whole } from "../release/rollout.ts";
+import type { TrafficReading } from "../routing/traffic.ts";
+
+/** A stage with too little traffic lasts up to so many times its length. */
+const extension = 3;
+
+export const verdictRules = [
+  NoteCounters.decidedBy((world, { id, stage, readings }) => {
+    const now = world.get(deployments, id)?.row.stage;
+    const noted = (theCluster(world)?.row.featureLevel ?? 1) < 6 ? readings.map(belowLevel6) : readings;
+    return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings: noted })] : [] };
+  }),
+  JudgeDeployment.decidedBy((world, { id, stage: measured, stable, candidate }, { at }) => {
+    const deployment = world.get(deployments, id);
+    const stage = deployment?.row.stage;
+    if (deployment === undefined || stage?.id !== measured) return { events: [] };
+    const judgement = judge(stable, candidate, limitsOf(deployment.row, at));
+    const next = consequence(deployment, stage, judgement, at);
+    const isNews = next !== undefined || judgement.verdict !== stage.judged?.verdict;
+    return { events: [...(isNews ? [DeploymentJudged.of(id, judgement)] : []), ...(next === undefined ? [] : [next])] };
+  }),
+];
+
+const belowLevel6 = ({ entrance, sides }: TrafficReading): TrafficReading => ({
+  entrance,
+  sides: sides.map(({ unanswered: _ended, waiting: _open, ...older }) => older),
+});
+
+/** Without routes, in a hold and before the first share there is no traffic to wait for. */
+export function limitsOf({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {
+  const awaitsNone = release.routes.length === 0 || split === whole || (split === 0 && rollout.matches.length === 0);
+  return { ...rollout, ...(awaitsNone && { minRequests: 0 }), split, elapsedMs: now - (stage?.since ?? 0) };
+}
+
+/** When the stage's time is over. Infinity if no verdict would end it. */
+export const stageEnd = (row: DeploymentRow): number =>
+  row.state === "observing" && row.stage !== null ? row.stage.since + (stepOf(row).observeMs ?? Infinity) : Infinity;
+
+function consequence(deployment: Deployment, stage: Stage, { verdict, why }: Judgement, now: number): DomainEvent | undefined {
+  const { row } = deployment;
+  const { evaluateMs } = row.rollout;
+  // Two looks at nearly the same counts, as around an election, are one verdict.
+  const isSecond = stage.judged?.verdict === "worse" && now - stage.judged.at >= evaluateMs * 0.8;
+  // The sides of an experiment get different visitors, and are meant to differ.
+  const isExperiment = stepOf(row).observeMs === null;
+  if (verdict === "broken" || (verdict === "worse" && isSecond && !isExperiment))
+    return advance(deployment, "stage-failed", "rolling-back", {
+      reason: `${verdict === "worse" ? "worse twice in a row" : verdict}: ${why}`,
+    });
+  const end = stageEnd(row);
+  if (now < end || verdict === "worse") return undefined;
+  if (verdict === "fine") return advance(deployment, "stage-passed", "preparing", { step: row.step + 1 });
+  if (verdict === "little-traffic" && now < stage.since + extension * Math.max(end - stage.since, evaluateMs)) return undefined;
+  const reason = verdict === "little-traffic" ? `too little traffic: ${why}` : why;
+  return advance(deployment, "stage-inconclusive", "waiting", { waitsFor: verdict, reason });
+}

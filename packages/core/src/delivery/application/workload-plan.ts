@@ -1,0 +1,86 @@
+/** Brings a service's workloads to the size of its sides. An instance is stopped only when the proxies have drained it. */
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
+import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
+import type { Content } from "../release/release.ts";
+import { drainedOf } from "../routing/confirmation.ts";
+import { presenceOf } from "../../workloads/scheduler/eligibility.ts";
+import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { WorkloadPurgeOrdered, WorkloadRemoved } from "../../workloads/workload/events.ts";
+import { eventsTo, obstacle } from "../../workloads/workload/restore.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { newestReady, type Side } from "./sides.ts";
+import type { Service } from "./state.ts";
+
+/** Of each service, for their logs. */
+const removedKept = 5;
+
+export const specFor = (service: string, { spec }: Content, replicas: number): WorkloadSpec => ({ ...spec, replicas, service });
+
+export function workloadEventsOf(world: World, service: Service, running: readonly Side[]): readonly DomainEvent[] {
+  const retired = retiredOf(world, service.id, running);
+  const removals = retired.flatMap(({ id, row }) =>
+    isRemoved(row.wanted) || undrained(world, service.id, activeOf(world, id)).length > 0 ? [] : [WorkloadRemoved.of(id, {})],
+  );
+  const purges = retired
+    .filter(({ id, row }) => row.wanted === "removed" && world.countBy(volumes, "workload", id) === 0)
+    .toSorted((a, b) => b.row.created - a.row.created)
+    .slice(removedKept)
+    .map(({ id }) => WorkloadPurgeOrdered.of(id, {}));
+  return [...running.flatMap((side) => sized(world, service, side)), ...removals, ...purges];
+}
+
+/** Whether nothing runs any more but these sides. A lost node is not waited for. */
+export const hasOnly = (world: World, service: string, running: readonly Side[]): boolean =>
+  retiredOf(world, service, running).every(
+    ({ id, row }) =>
+      isRemoved(row.wanted) &&
+      world.by(placements, "workload", id).every((each) => each.row.ended !== null || presenceOf(world, each.row) !== "present"),
+  );
+
+const retiredOf = (world: World, service: string, running: readonly Side[]): readonly Workload[] =>
+  world.by(workloads, "service", service).filter(({ id }) => running.every(({ workload }) => workload !== id));
+
+function sized(world: World, { id: service, row }: Service, { workload, release, size }: Side): readonly DomainEvent[] {
+  const now = world.get(workloads, workload)?.row;
+  if (now !== undefined && (now.spec.service !== service || obstacle(now, release.spec) !== undefined)) return [];
+  const active = activeOf(world, workload);
+  const leaving = undrained(
+    world,
+    service,
+    active.filter((each) => Number(each.row.slot) >= size),
+  );
+  const replicas = Math.max(size, ...leaving.map((each) => Number(each.row.slot) + 1));
+  const { minAvailable } = row.settings;
+  const spec = {
+    ...specFor(service, release, replicas),
+    ...(minAvailable !== null && { maxUnavailable: Math.max(1, size - minAvailable) }),
+  };
+
+  const serials = new Map(newestReady(world, active, size).map((each) => [each.row.slot, each.row.serial]));
+  const replaced = active.filter((each) => each.row.serial < (serials.get(each.row.slot) ?? 0));
+  const stops = drainedOf(
+    world,
+    service,
+    replaced.map(({ id }) => id),
+  ).map((id) => PlacementStopOrdered.of(id, { reason: "replaced" }));
+  return [...eventsTo(workload, now, { spec, state: "running" }), ...stops];
+}
+
+const activeOf = (world: World, workload: string): readonly Placement[] =>
+  world.by(placements, "workload", workload).filter(({ row }) => isActive(row));
+
+function undrained(world: World, service: string, all: readonly Placement[]): readonly Placement[] {
+  const drained = new Set(
+    drainedOf(
+      world,
+      service,
+      all.map(({ id }) => id),
+    ),
+  );
+  return all.filter(({ id }) => !drained.has(id));
+}

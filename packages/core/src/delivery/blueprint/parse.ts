@@ -1,0 +1,130 @@
+/** Reads a blueprint (docs/blueprint-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
+import type { ConfigError } from "../../config/cluster-file.ts";
+import { KeyTooLarge, scanPositions, type Path, type Positions } from "../../config/positions.ts";
+import { parseTomlText } from "../../config/toml-text.ts";
+import { servicesMax } from "../deployment/events.ts";
+import { jobsMax } from "../release/job.ts";
+import type { Strategy } from "../release/rollout.ts";
+import { routeText } from "../routing/spec.ts";
+import { Reader, type Surroundings } from "../../workloads/file/reader.ts";
+import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
+import { readJobs, type ParsedJob } from "./job.ts";
+import { translate } from "./original-form.ts";
+import { readScaling } from "./scaling.ts";
+import { applicationKeys } from "./schema.ts";
+import { readService, type ParsedService } from "./service.ts";
+import { applyStage } from "./stages.ts";
+import { readDeployment, readList, readTable, type Table } from "./tables.ts";
+
+export interface Blueprint {
+  readonly name: string;
+  readonly tenant: string | undefined;
+  readonly services: readonly ParsedService[];
+  readonly jobs?: readonly ParsedJob[];
+  readonly warnings: readonly string[];
+}
+
+/** From the command line. */
+export interface Choices {
+  readonly stage?: string | undefined;
+  readonly strategy?: Strategy | undefined;
+}
+
+type Parsed = { readonly ok: Blueprint } | { readonly errors: readonly ConfigError[] };
+
+const errorsMax = 100;
+
+/** An error's `expected` is its remedy. */
+export function parseBlueprint(text: string, around: Surroundings, choices: Choices = {}): Parsed {
+  const parsed = parseTomlText(text);
+  if ("fault" in parsed) {
+    const expected = parsed.fault.expected.startsWith("TOML") ? 'TOML, for example: name = "shop"' : parsed.fault.expected;
+    return { errors: [{ ...parsed.fault, key: "", expected: `expected: ${expected}` }] };
+  }
+  try {
+    return parseTree(parsed.tree, scanPositions(parsed.text), around, choices);
+  } catch (error) {
+    if (!(error instanceof KeyTooLarge)) throw error;
+    return { errors: [{ ...error.position, key: "", message: error.message, expected: "shorten it" }] };
+  }
+}
+
+function parseTree(written: Table, positions: Positions, around: Surroundings, { stage, strategy }: Choices): Parsed {
+  const translated = translate(written);
+  const staged = applyStage(translated.tree, stage);
+  const reader = new Reader(around);
+  const blueprint = readBlueprint(reader, staged.tree, around, strategy, translated.slices);
+
+  /** A service's variable may be the application's, and any key may be the stage's. */
+  const placeOf = (path: Path): Path => {
+    const isListed = path[0] === "services" || path[0] === "jobs";
+    const paths = isListed && path[2] === "environment" ? [path, path.slice(2)] : [path];
+    const places = paths.flatMap((each) => [
+      ...(each.length > 2 || each[0] !== path[0] || !isListed ? [staged.placeOf(each)] : []),
+      translated.placeOf(each),
+    ]);
+    return places.find((place) => place !== undefined && positions.has(place)) ?? translated.placeOf(path);
+  };
+  const faults = [
+    ...translated.faults,
+    ...staged.faults,
+    ...reader.faults.map((fault) => ({ ...fault, path: placeOf(fault.path) })),
+  ];
+  const isHidden = (translated.slices?.size ?? 0) > 0 && blueprint.services.every(({ content }) => content.routes.length === 0);
+  const hidden = isHidden ? ['no slice has a route, so no entrance leads to any; add [[slices.routes]] with path = "/"'] : [];
+  if (faults.length === 0) return { ok: { ...blueprint, warnings: [...translated.warnings, ...hidden] } };
+  const errors = faults.map(({ path, message, hint }) => ({
+    ...positions.of(path),
+    key: path.join("."),
+    message,
+    expected: hint,
+  }));
+  const distinct = new Map(errors.map((error) => [`${error.key} ${error.message}`, error]));
+  return { errors: [...distinct.values()].toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, errorsMax) };
+}
+
+function readBlueprint(
+  reader: Reader,
+  tree: Table,
+  around: Surroundings,
+  strategy: Strategy | undefined,
+  slices: ReadonlySet<number> | undefined,
+): Omit<Blueprint, "warnings"> {
+  const others = ["services", "jobs", "deployment", "scaling", "environment", "stages"];
+  const strays = Object.keys(tree).filter(
+    (key) =>
+      (Object.hasOwn(topKeys, key) || sectionsByName.has(key)) && !Object.hasOwn(applicationKeys, key) && !others.includes(key),
+  );
+  for (const key of strays)
+    reader.fault([key], `${key} belongs to a service`, "move it below [[services]]; or run this file with: aether run FILE");
+  const top = Object.fromEntries(Object.entries(tree).filter(([key]) => !strays.includes(key)));
+  const { name = "", version, tenant } = readTable(reader, top, applicationKeys, [], others);
+  const tables = readList(reader, tree["services"], ["services"], "[[services]]", servicesMax);
+  if (tables.length === 0 && !reader.faults.some(({ path }) => path[0] === "services"))
+    reader.fault(
+      ["services"],
+      "the blueprint has no service",
+      'write [[services]], and below it name = "web" and artifact = "./web.jar"',
+    );
+  const deployment = readDeployment(reader, tree["deployment"], ["deployment"]);
+  const defaultName = tables.length === 1 && name.length <= 32 ? name || "service" : undefined;
+  const scaling = readScaling(reader, tree["scaling"], ["scaling"]);
+  const shared = { around, version, deployment, scaling, strategy, defaultName, environment: tree["environment"] };
+  const services = tables.map((table, at) =>
+    readService(reader, table, ["services", at], { ...shared, isSlice: slices?.has(at) }),
+  );
+
+  const seen = new Set<string>();
+  const once = (what: string, path: Path): void => {
+    if (seen.has(what) && !reader.faults.some((fault) => path.every((part, at) => fault.path[at] === part)))
+      reader.fault(path, `${what} is there twice`, "change or remove one");
+    seen.add(what);
+  };
+  for (const [at, { name: own, content }] of services.entries()) {
+    once(`the service ${own}`, ["services", at, "name"]);
+    for (const [place, route] of content.routes.entries())
+      once(`the route ${routeText(route)}`, ["services", at, "routes", place]);
+  }
+  const jobs = readJobs(reader, readList(reader, tree["jobs"], ["jobs"], "[[jobs]]", jobsMax), services, shared);
+  return { name, tenant, services, ...(jobs.length > 0 && { jobs }) };
+}

@@ -1,0 +1,49 @@
+/** Renders the tables of docs/blueprint-toml.md, which follow its written introduction. */
+import { jobsMax } from "../release/job.ts";
+import { routesMax } from "../release/release.ts";
+import { servicesMax } from "../deployment/events.ts";
+import { table } from "../../workloads/file/reference.ts";
+import { scalingKeys } from "./scaling.ts";
+import { applicationKeys, deploymentKeys, foreignKeys, jobKeys, routeKeys, serviceKeys, stepKeys } from "./schema.ts";
+
+export const generatedMark = "<!-- The rest is generated from packages/core/src/delivery/blueprint/schema.ts. -->";
+
+const foreign = Object.keys(foreignKeys)
+  .map((name) => `\`${name}\``)
+  .join(", ");
+
+export const renderKeys = (): string =>
+  [
+    table(
+      "The application",
+      "These keys stand at the top. `[environment]` holds variables for all services and jobs.",
+      applicationKeys,
+    ),
+    table(
+      "[[services]]",
+      `At most ${servicesMax}. A service also takes every key and table of a [workload file](workload-toml.md) except ${foreign}.`,
+      serviceKeys,
+    ),
+    table(
+      "[[services.routes]]",
+      `Requests that the [entrances](entrances.md) send to the service's first port. At most ${routesMax}.`,
+      routeKeys,
+    ),
+    table(
+      "[[jobs]]",
+      `At most ${jobsMax} [jobs](applications.md#jobs). A job also takes every key and table of a [workload file](workload-toml.md) ` +
+        "except `tenant`, such as `schedule` and `timeout`.",
+      jobKeys,
+    ),
+    table("[deployment]", "For all services. `[services.deployment]` overrides its keys for one.", deploymentKeys),
+    table(
+      "[[deployment.steps]]",
+      "A canary's steps. Without any: 5% for 5m, 25% for 10m, 50% for 10m. A last step of 100% is added; if you write it, its `observe` is the hold.",
+      stepKeys,
+    ),
+    table(
+      "[scaling]",
+      "Turns [scaling](scaling.md) on for all services. `[services.scaling]` does so for one, or overrides its keys.",
+      scalingKeys,
+    ),
+  ].join("\n");

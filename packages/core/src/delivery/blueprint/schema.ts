@@ -1,0 +1,183 @@
+/** The keys that a blueprint adds to those of a workload file. The parser, its errors and docs/blueprint-toml.md all come from here. */
+import * as Schema from "effect/Schema";
+import { servicesMax } from "../deployment/events.ts";
+import { matching } from "../../kernel/fields.ts";
+import { ServiceName, totalMax, Version } from "../release/release.ts";
+import { Match, Strategy } from "../release/rollout.ts";
+import { key, type Decoded } from "../../workloads/file/schema.ts";
+import * as is from "../../workloads/file/values.ts";
+import { Host, HostName, Path } from "../routing/spec.ts";
+
+const weekMs = 7 * 86_400_000;
+const time = (minMs: number) => is.duration(minMs, weekMs);
+const number = (minimum: number, maximum: number) =>
+  is.value(Schema.Number.check(Schema.isBetween({ minimum, maximum })), `a number from ${minimum} to ${maximum}`);
+const pair = is.value(
+  matching(/^[^=]+=.+$/, "NAME=VALUE").check(Schema.makeFilter((text) => Schema.is(Match)(matchOf("header", text)))),
+  "NAME=VALUE, without spaces, commas and quotes",
+);
+
+export const matchOf = (by: Match["by"], text: string): Match => ({
+  by,
+  name: text.slice(0, text.indexOf("=")),
+  value: text.slice(text.indexOf("=") + 1),
+});
+
+export const applicationKeys = {
+  name: key(is.name, '"shop"', null, "A blueprint with the name of an existing application updates it."),
+  version: key(
+    is.value(Version, "one line of at most 64 characters"),
+    '"1.4.0"',
+    "the artifact's name",
+    "Shown with each release. Changing only this releases nothing.",
+  ),
+  tenant: key(is.name, '"shop"', "none", "Whose application it is."),
+};
+
+export const serviceKeys = {
+  name: key(
+    is.value(ServiceName, "1 to 32 lower-case letters, digits and inner hyphens, a letter first"),
+    '"web"',
+    "the application's, if there is one service",
+    "Unique in the cluster.",
+  ),
+  instances: key(
+    is.whole(0, totalMax),
+    "3",
+    "`1`",
+    "How many run. A number from `aether app scale` stays until this key changes.",
+  ),
+  min_available: key(
+    is.whole(1, totalMax),
+    "2",
+    "all but `max_unavailable`",
+    "So many stay ready in a drain, and scaling never goes below it.",
+  ),
+  in_place: key(
+    is.truth,
+    "true",
+    "only with volumes, a fixed port, `singleton` or `stay`",
+    "New instances replace the old ones, and need no room beside them.",
+  ),
+  concurrency: key(
+    is.whole(0, 100_000),
+    "32",
+    "`0`: no limit",
+    "The most requests that an entrance sends to one instance at a time.",
+  ),
+};
+
+export const jobKeys = {
+  name: key(is.name, '"migrate"', null, "Unique in the cluster: the name of its workload."),
+  before: key(
+    is.names(ServiceName, servicesMax),
+    '["api"]',
+    "it has a `schedule`",
+    "It runs once before each new release of these services starts. Its failure stops the release.",
+  ),
+};
+
+/** Keys of a workload file that a service does not have, with what to do instead. */
+export const foreignKeys: Readonly<Record<string, string>> = {
+  replicas: "write instances",
+  type: "a service keeps running; write jobs below [[jobs]], and run daemons with: aether run FILE",
+  schedule: "write a scheduled job below [[jobs]]",
+  time_zone: "for the program's own time zone, set TZ in its environment",
+  tenant: "move it to the top of the file",
+};
+
+export const routeKeys = {
+  host: key(
+    is.value(Host, 'a DNS name, "*.DOMAIN" or "*"'),
+    '"shop.example.com"',
+    '`"*"`: every name that no other route has',
+    "The request's host. `*.example.com` takes the names with one label in place of the star.",
+  ),
+  path: key(
+    is.value(Path, '"/", or a percent-encoded path such as /api'),
+    '"/api"',
+    '`"/"`',
+    "With all that lies below it. The longest match wins.",
+  ),
+  tls: key(is.oneOf(Schema.Literals(["cluster", "acme"])), '"acme"', "plain HTTP", "Who signs the host's certificate."),
+  tls_secret: key(
+    is.value(matching(/^[^\s${}]{1,200}$/, "a path"), "the path of a secret, without ${…}"),
+    '"shop/certificate"',
+    "none",
+    "Instead: the secret that holds chain and key as PEM.",
+  ),
+  redirect_https: key(is.truth, "true", "`false`", "Plain HTTP is redirected to https."),
+  redirect_host: key(
+    is.value(HostName, "a DNS name, without scheme, port and path"),
+    '"shop.example.com"',
+    "none",
+    "Requests for another name are redirected to this one.",
+  ),
+  strip_prefix: key(is.truth, "true", "`false`", "The instance gets the request's path without `path`."),
+  protocol: key(
+    is.oneOf(Schema.Literals(["http", "http2", "grpc"])),
+    '"grpc"',
+    '`"http"`',
+    "What the instances speak. `http2` and `grpc` both mean HTTP/2 without TLS, and need HAProxy.",
+  ),
+  port: key(is.whole(1, 65_535), "5432", "none", "Instead of all others: a TCP port of the entrances."),
+};
+
+export const deploymentKeys = {
+  strategy: key(is.oneOf(Strategy), '"canary"', '`"immediate"`', "`--strategy` overrides it."),
+  hold: key(
+    time(0),
+    '"2m"',
+    "5m; rolling 1m; blue-green 10m; immediate 0s",
+    "The old instances run on for so long after the last step.",
+  ),
+  gate: key(is.truth, "true", "`false`", "A person must approve the last step, which is 100%."),
+  gate_timeout: key(time(1_000), '"1h"', "it waits", "A gate that is not opened in this time rolls back."),
+  batch: key(number(1, 100), "50", "`25`", "Rolling: the percentage of instances that each step replaces."),
+  observe: key(time(0), '"2m"', '`"30s"`', "Rolling: the time between two batches."),
+  header: key(pair, '"x-beta=yes"', "none", "A/B: requests with this header go to the candidate."),
+  cookie: key(pair, '"beta=yes"', "none", "A/B: the same for a cookie."),
+  percent: key(
+    number(0, 99),
+    "10",
+    "50; 0 with `header` or `cookie`",
+    "A/B: the share of other visitors that go to the candidate.",
+  ),
+  max_error_rate: key(
+    number(0, 1),
+    "0.02",
+    "`0.01`",
+    "The limit when the old release has no traffic to compare with. 0.01 is 1%.",
+  ),
+  max_latency: key(
+    is.duration(1, 3_600_000),
+    '"500ms"',
+    "none",
+    "The same for latency: at most a tenth of requests may be slower.",
+  ),
+  min_requests: key(
+    is.whole(0, 1_000_000),
+    "200",
+    "50 for a canary, else 0",
+    "A step with fewer requests to the candidate does not pass.",
+  ),
+  evaluate_every: key(is.duration(200, 3_600_000), '"5s"', '`"10s"`', "Between two verdicts."),
+  healthy_for: key(time(0), '"30s"', '`"10s"`', "A new instance must run for so long before it gets a new share."),
+  healthy_within: key(time(1_000), '"15m"', '`"5m"`', "An instance that is not ready by then fails the release."),
+  progress_deadline: key(
+    time(1_000),
+    '"30m"',
+    '`"10m"`, or `healthy_within` if longer',
+    "Rolls back when no further instance becomes ready for so long.",
+  ),
+  drain_timeout: key(is.duration(0, 3_600_000), '"2m"', '`"30s"`', "For open requests to an instance that leaves."),
+  websocket_drain_timeout: key(is.duration(0, 3_600_000), '"30s"', '`"5m"`', "The same for websockets and TCP connections."),
+};
+
+export const stepKeys = {
+  percent: key(number(0.01, 100), "5", null, "The candidate's share of visitors."),
+  observe: key(time(0), '"10m"', '`"5m"`', "How long it is judged at this share."),
+  gate: key(is.truth, "true", "`false`", "A person must approve this step first."),
+};
+
+export type DeploymentTable = Decoded<typeof deploymentKeys> & { readonly steps?: readonly Decoded<typeof stepKeys>[] };

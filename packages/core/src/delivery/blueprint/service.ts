@@ -1,0 +1,155 @@
+/** One entry of `[[services]]`: a workload file, and the keys that a blueprint adds. */
+import type { Path } from "../../config/positions.ts";
+import { nearest } from "../../kernel/nearest.ts";
+import { inPlaceReason, type Content, type DeclaredService, type Settings } from "../release/release.ts";
+import type { Strategy } from "../release/rollout.ts";
+import { defaultDrain } from "../routing/spec.ts";
+import { readWorkloadTree, type ParsedWorkload } from "../../workloads/file/parse.ts";
+import { isTable, type Reader, type Surroundings } from "../../workloads/file/reader.ts";
+import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
+import { slippedKeyWarnings } from "../../workloads/file/slipped-keys.ts";
+import { toSpec } from "../../workloads/file/to-spec.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { readScaling, scalingOf, type ParsedScaling, type ScalingTable } from "./scaling.ts";
+import { foreignKeys, serviceKeys, type DeploymentTable } from "./schema.ts";
+import { laid } from "./stages.ts";
+import { rolloutOf } from "./strategies.ts";
+import { readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
+
+export interface ParsedService {
+  readonly name: string;
+  readonly settings: Settings;
+  /** Its spec follows when the workload's sources are pinned. */
+  readonly content: Omit<Content, "spec">;
+  readonly workload: ParsedWorkload;
+  readonly scaling: ParsedScaling | undefined;
+}
+
+/** What the rest of the blueprint and the command line give to each service. */
+export interface Shared {
+  readonly around: Surroundings;
+  readonly defaultName: string | undefined;
+  readonly version: string | undefined;
+  readonly environment: unknown;
+  readonly deployment: DeploymentTable;
+  readonly scaling: ScalingTable | undefined;
+  readonly strategy: Strategy | undefined;
+  /** Of the original form. */
+  readonly isSlice?: boolean | undefined;
+}
+
+export const declaredService = ({ name, settings, content }: ParsedService, spec: WorkloadSpec): DeclaredService => ({
+  name,
+  settings,
+  content: { ...content, spec },
+});
+
+const ownTables = ["routes", "deployment", "scaling"];
+
+export function readService(reader: Reader, table: Table, path: Path, shared: Shared): ParsedService {
+  const { own, ofWorkload } = divided(reader, table, path);
+  const keys = readTable(reader, own, serviceKeys, path);
+  const { name = shared.defaultName ?? "", min_available: minAvailable = null, concurrency = 0 } = keys;
+  const routes = readRoutes(reader, table["routes"], [...path, "routes"]);
+  // Routes that cannot be read bring their port all the same, or its lack would be reported too.
+  const hasRoutes = routes.length > 0 || ["route", "routes"].some((key) => key in table && reader.isBroken([...path, key]));
+  const tables = [shared.scaling, readScaling(reader, table["scaling"], [...path, "scaling"])];
+  const scaling = scalingOf(reader, shared.around, tables, {
+    path,
+    instances: keys.instances,
+    minAvailable,
+    concurrency,
+    hasRoutes,
+  });
+  const instances = keys.instances ?? scaling?.policy.min ?? 1;
+  const lacks = (...key: Path): boolean => !reader.isBroken([...path, ...key]);
+  if (name === "" && lacks("name")) reader.fault([...path, "name"], "name is missing", 'for example: name = "web"');
+  if (minAvailable !== null && minAvailable > instances && lacks("instances"))
+    reader.fault(
+      [...path, "min_available"],
+      `min_available is above instances, which is ${instances}`,
+      "lower it, or raise instances",
+    );
+  if (minAvailable !== null && "max_unavailable" in table)
+    reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
+
+  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, shared), path, shared.around);
+  const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
+  const rollout = rolloutOf(deployment, shared.strategy);
+
+  const spec = toSpec(workload.file, {});
+  const { protocol = "tcp" } = spec.template.ports[0] ?? {};
+  if (routes.length > 0 && (protocol === "udp" || (protocol === "https" && routes.some((route) => "host" in route))))
+    reader.fault(
+      [...path, "routes"],
+      `routes lead to the first port, which speaks ${protocol}`,
+      "list a plain http or tcp port first",
+    );
+  const why = inPlaceReason(spec) ?? (keys.in_place === true ? "has in_place = true" : undefined);
+  if (why !== undefined && (rollout.strategy !== "immediate" || keys.in_place === false))
+    reader.fault(
+      path,
+      `${name} ${why}, so two releases cannot run side by side`,
+      'give it [services.deployment] with strategy = "immediate"',
+    );
+
+  const source = workload.sources.find(({ key }) => key === "artifact" || key === "image")?.text ?? "";
+  const drain = {
+    requestsMs: deployment.drain_timeout ?? defaultDrain.requestsMs,
+    connectionsMs: deployment.websocket_drain_timeout ?? defaultDrain.connectionsMs,
+  };
+  const version = shared.version ?? source.slice(source.lastIndexOf("/") + 1).slice(0, 64);
+  return {
+    name,
+    settings: { instances, minAvailable, rollout, ...(scaling && { scaling: scaling.policy }) },
+    scaling,
+    content: { version, routes, drain, concurrency, inPlace: why !== undefined },
+    workload,
+  };
+}
+
+function divided(reader: Reader, table: Table, path: Path): { readonly own: Table; readonly ofWorkload: Table } {
+  const [own, ofWorkload]: [Table, Table] = [{}, {}];
+  for (const [key, value] of Object.entries(table)) {
+    const isOfWorkload = Object.hasOwn(topKeys, key) || sectionsByName.has(key);
+    const near = isOfWorkload
+      ? undefined
+      : nearest(key === "count" || key === "scale" ? "instances" : key.toLowerCase(), [
+          ...Object.keys(serviceKeys),
+          ...ownTables,
+        ]);
+    if (Object.hasOwn(serviceKeys, key)) own[key] = value;
+    else if (Object.hasOwn(foreignKeys, key)) reader.fault([...path, key], `a service has no ${key}`, foreignKeys[key] ?? "");
+    else if (near === undefined) ofWorkload[key] = value;
+    else if (near !== key) reader.fault([...path, key], `${key} is not known`, `did you mean ${near}?`);
+  }
+  return { own, ofWorkload };
+}
+
+/** Without a check, an instance would get requests before it listens. */
+function withDefaults(table: Table, hasRoutes: boolean, { environment, isSlice }: Shared): Table {
+  const ports = table["ports"] ?? (hasRoutes ? [{ name: "http" }] : undefined);
+  const hasTcp = Array.isArray(ports) && ports.some((port) => isTable(port) && port["protocol"] !== "udp");
+  const health = table["health"] ?? (hasTcp && !("readiness" in table) ? { interval: "2s" } : undefined);
+  // A slice that asked for no port need not listen: it gets one, and no check.
+  const filled = {
+    ...table,
+    ports: ports ?? (isSlice === true ? [{ name: "http" }] : undefined),
+    health,
+    environment: laid(environment, table["environment"]),
+  };
+  return Object.fromEntries(Object.entries(filled).filter(([, value]) => value !== undefined));
+}
+
+/** `path` begins with the name of its list. */
+export function readWorkload(reader: Reader, table: Table, path: Path, around: Surroundings): ParsedWorkload {
+  const { workload, faults } = readWorkloadTree(table, around, "service");
+  const reworded = (text: string): string =>
+    text
+      .replace(/the top of the file, above the first \[section\]$/, `just below [[${path[0]}]]`)
+      .replaceAll("workload file", "blueprint")
+      .replaceAll(/\[(\w+)\]/g, (header, name: string) => (sectionsByName.has(name) ? `[${path[0]}.${name}]` : header));
+  for (const { path: inner, message, hint } of faults) reader.fault([...path, ...inner], reworded(message), reworded(hint));
+  const slipped = slippedKeyWarnings(workload.file, path[0] === "services" ? serviceKeys : {});
+  return { ...workload, warnings: [...new Set([...(workload.warnings ?? []), ...slipped])].map(reworded) };
+}

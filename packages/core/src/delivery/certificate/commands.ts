@@ -1,0 +1,28 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { Host } from "../routing/spec.ts";
+import { Sealed } from "../../workloads/secret/events.ts";
+import { AcmeServer, Challenge, failed, issued } from "./events.ts";
+
+const member = { roles: ["member"], id: Host } as const;
+
+/** Makes the row agree with the routes of its host, and with its secret. */
+export const SyncCertificate = defineCommand({ ...member, type: "SyncHostCertificate", fields: {} });
+export const PublishChallenge = defineCommand({ ...member, type: "PublishHostChallenge", fields: { challenge: Challenge } });
+export const RecordCertificate = defineCommand({
+  ...member,
+  type: "RecordHostCertificate",
+  fields: { ...issued, source: Schema.Literals(["cluster", "acme"]), sealed: Sealed },
+});
+export const FailCertificate = defineCommand({ ...member, type: "FailHostCertificate", fields: failed });
+export const RenewCertificate = defineCommand({ type: "RenewHostCertificate", roles: ["operator"], id: Host, fields: {} });
+
+export const acmeId = "server";
+export const SetAcmeServer = defineCommand({
+  type: "SetAcmeServer",
+  roles: ["operator"],
+  id: Schema.String.check(Schema.isPattern(/^server$/, { expected: acmeId })),
+  fields: { server: AcmeServer },
+});
+/** The account's key is made once. */
+export const RecordAcmeAccount = defineCommand({ ...member, type: "RecordAcmeAccount", fields: { sealed: Sealed } });

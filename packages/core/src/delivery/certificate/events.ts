@@ -1,0 +1,60 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, diagnostic, Index, matching, text, Timestamp } from "../../kernel/fields.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+export const Wanted = Schema.Struct({
+  source: Schema.Literals(["cluster", "acme", "secret"]),
+  tenant: Schema.NullOr(Schema.String),
+  /** The first routing that wants it. */
+  routing: Schema.String,
+  /** The secret with chain and key, and its revision: 0 if the cluster does not hold it. */
+  secret: Schema.String,
+  revision: Index,
+});
+export type Wanted = typeof Wanted.Type;
+
+export const Challenge = Schema.Struct({
+  token: matching(/^[\w-]{1,128}$/, "Base64url"),
+  answer: matching(/^[\w.-]{1,200}$/, "a key authorization"),
+});
+/** The ACME server's directory, or "cluster" and the id of the cluster's key. */
+const Issuer = text(600);
+export const issued = { issuer: Issuer, notBefore: Timestamp, notAfter: Timestamp };
+/** Let's Encrypt's longest limits are by the week. */
+export const retryAfterMsMax = 7 * 86_400_000;
+/** `retryAfterMs`, from level 6: how long the issuer has asked to be left alone. */
+export const failed = { issuer: Issuer, message: diagnostic(500), retryAfterMs: Schema.optionalKey(between(1, retryAfterMsMax)) };
+
+export const CertificateWanted = defineEvent({ ...first, type: "HostCertificateWanted", fields: { wanted: Wanted } });
+export const CertificateChallenged = defineEvent({
+  ...first,
+  type: "HostCertificateChallenged",
+  fields: { challenge: Challenge },
+});
+/** In the entry that sets its secret to this revision. */
+export const CertificateIssued = defineEvent({ ...first, type: "HostCertificateIssued", fields: { ...issued, revision: Index } });
+export const CertificateFailed = defineEvent({ ...first, type: "HostCertificateFailed", fields: failed });
+export const CertificateRenewalOrdered = defineEvent({ ...first, type: "HostCertificateRenewalOrdered", fields: {} });
+export const CertificateDropped = defineEvent({ ...first, type: "HostCertificateDropped", fields: {} });
+
+export const certificateEvents = [
+  CertificateWanted,
+  CertificateChallenged,
+  CertificateIssued,
+  CertificateFailed,
+  CertificateRenewalOrdered,
+  CertificateDropped,
+];
+export type CertificateEvent = EventOf<(typeof certificateEvents)[number]>;
+
+export const AcmeServer = Schema.Struct({
+  directory: matching(/^https:\/\/[A-Za-z0-9.:[\]-]{1,260}\/[!-~]{0,300}$/, "the https URL of an ACME directory"),
+  email: Schema.NullOr(matching(/^[\w.+-]{1,64}@[A-Za-z0-9.-]{1,190}$/, "an e-mail address")),
+  /** PEM of the authority that signed the server's own certificate. Null: those that the system trusts. */
+  ca: Schema.NullOr(text(32_768)),
+});
+export type AcmeServer = typeof AcmeServer.Type;
+
+export const AcmeServerSet = defineEvent({ ...first, type: "AcmeServerSet", fields: { server: AcmeServer } });

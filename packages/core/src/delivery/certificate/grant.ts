@@ -1,0 +1,10 @@
+import { entrances } from "../ingress/state.ts";
+import type { SecretGrant } from "../../workloads/secret/grants.ts";
+import { certificates, pathOf } from "./state.ts";
+
+/** Every entrance serves every host. */
+export const certificateGrant: SecretGrant = {
+  pathsFor: (world, agent) =>
+    world.get(entrances, agent) === undefined ? [] : [...world.all(certificates)].map(({ row }) => pathOf(row.secret)),
+  usersOf: (world, path) => world.by(certificates, "secret", path).map(({ id }) => `the certificate of ${id}`),
+};

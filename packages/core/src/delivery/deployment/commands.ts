@@ -1,0 +1,28 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { Index, text } from "../../kernel/fields.ts";
+import { DeploymentId } from "../release/release.ts";
+import { Traffic } from "../routing/traffic.ts";
+import { Readings } from "./events.ts";
+
+const operator = { roles: ["operator"], tenants: "own", id: DeploymentId } as const;
+const flag = Schema.optionalKey(Schema.Boolean);
+
+export const reasonField = { reason: Schema.optionalKey(text(200)) };
+/** `full`: to the last step. `force`: although the verdict is "worse". */
+export const promoteFields = { full: flag, force: flag, ...reasonField };
+
+export const PromoteDeployment = defineCommand({ ...operator, type: "PromoteDeployment", fields: promoteFields });
+export const PauseDeployment = defineCommand({ ...operator, type: "PauseDeployment", fields: reasonField });
+export const ResumeDeployment = defineCommand({ ...operator, type: "ResumeDeployment", fields: reasonField });
+export const RollBackDeployment = defineCommand({ ...operator, type: "RollBackDeployment", fields: reasonField });
+export const CompleteDeployment = defineCommand({ ...operator, type: "CompleteDeployment", fields: reasonField });
+
+/** `stage` names the stage that was measured. A command for another one changes nothing. */
+const leader = { roles: ["member"], id: DeploymentId } as const;
+export const NoteCounters = defineCommand({ ...leader, type: "NoteCounters", fields: { stage: Index, readings: Readings } });
+export const JudgeDeployment = defineCommand({
+  ...leader,
+  type: "JudgeDeployment",
+  fields: { stage: Index, stable: Traffic, candidate: Traffic },
+});

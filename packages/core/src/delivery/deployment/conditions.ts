@@ -1,0 +1,45 @@
+import { post, type Condition } from "../../kernel/condition.ts";
+import { serviceOf } from "../release/release.ts";
+import { deploymentsOf, type DeploymentRow } from "./state.ts";
+
+export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
+  {
+    name: "deployment-waits",
+    about: "a deployment waits for a person",
+    severity: "warning",
+    forMs: 0,
+    check({ waiting, reason }, id) {
+      if (waiting === null) return null;
+      const summary = `deployment ${id} waits${reason === "" ? "" : `: ${reason}`}`;
+      if (waiting.for === "proxy-behind")
+        return { summary, next: { when: "to see which entrance is late", command: "aether entrance list" } };
+      if (waiting.for === "stable-unhealthy")
+        return { summary, next: { when: "to see both versions", command: `aether deploy status ${id}` }, needsPerson: true };
+      const [command, action] =
+        waiting.for === "paused"
+          ? [`aether deploy resume ${id}`, post("Resume", `/v1/deployments/${id}/resume`, {})]
+          : [`aether deploy promote ${id}`, post("Promote", `/v1/deployments/${id}/promote`, {})];
+      return {
+        summary,
+        next: { when: `to go on (to go back: aether deploy rollback ${id})`, command },
+        needsPerson: true,
+        action,
+      };
+    },
+  },
+  {
+    name: "deployment-failed",
+    about: "a service's newest deployment could neither go on nor go back",
+    severity: "critical",
+    forMs: 0,
+    recheckMs: 10_000,
+    check: ({ state, reason }, id, world) =>
+      state === "failed" && deploymentsOf(world, serviceOf(id))[0]?.id === id
+        ? {
+            summary: `deployment ${id} has failed: ${reason}`,
+            next: { when: "to see what runs", command: `aether deploy status ${id}` },
+            needsPerson: true,
+          }
+        : null,
+  },
+];

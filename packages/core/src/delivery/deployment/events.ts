@@ -1,0 +1,56 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, listOf, NodeName, text } from "../../kernel/fields.ts";
+import { DeploymentId, Release, ReleaseNumber } from "../release/release.ts";
+import { Rollout, stepsMax } from "../release/rollout.ts";
+import { sidesMax } from "../routing/spec.ts";
+import { SideReading } from "../routing/traffic.ts";
+import { Judgement } from "./judge.ts";
+import { states, triggers, waitReasons } from "./transitions.ts";
+
+const first = { v: 1, level: 4 } as const;
+export const servicesMax = 32;
+export const reasonCharsMax = 600;
+
+export const Cause = Schema.Literals(["deploy", "rollback", "restore"]);
+export const Readings = listOf(Schema.Struct({ entrance: NodeName, sides: listOf(SideReading, sidesMax) }), 64);
+
+export const DeploymentRequested = defineEvent({
+  ...first,
+  type: "DeploymentRequested",
+  fields: {
+    cause: Cause,
+    release: Release,
+    rollout: Rollout,
+    /** Those of the application's other services that the same blueprint changed. */
+    together: listOf(DeploymentId, servicesMax),
+  },
+});
+
+export const DeploymentAdvanced = defineEvent({
+  ...first,
+  type: "DeploymentAdvanced",
+  fields: {
+    trigger: Schema.Literals(triggers),
+    state: Schema.Literals(states),
+    step: between(0, stepsMax),
+    waitsFor: Schema.optionalKey(Schema.Literals(waitReasons)),
+    /** With `started`: the release that serves. */
+    from: Schema.optionalKey(ReleaseNumber),
+    reason: text(reasonCharsMax),
+  },
+});
+
+/** The proxies' counters at the start of a stage, from which any leader goes on counting. */
+export const DeploymentCountersNoted = defineEvent({ ...first, type: "DeploymentCountersNoted", fields: { readings: Readings } });
+export const DeploymentJudged = defineEvent({ ...first, type: "DeploymentJudged", fields: Judgement.fields });
+export const DeploymentForgotten = defineEvent({ ...first, type: "DeploymentForgotten", fields: {} });
+
+export const deploymentEvents = [
+  DeploymentRequested,
+  DeploymentAdvanced,
+  DeploymentCountersNoted,
+  DeploymentJudged,
+  DeploymentForgotten,
+];
+export type DeploymentEvent = EventOf<(typeof deploymentEvents)[number]>;

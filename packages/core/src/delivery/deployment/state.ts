@@ -1,0 +1,168 @@
+/** A deployment: the way of one service from its stable release to a candidate. Its id is SERVICE.NUMBER. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import { serviceOf } from "../release/release.ts";
+import type { Step } from "../release/rollout.ts";
+import type { TrafficReading } from "../routing/traffic.ts";
+import { artifactsOf } from "../../workloads/spec/artifacts.ts";
+import { DeploymentAdvanced, reasonCharsMax, type DeploymentEvent, type DeploymentRequested } from "./events.ts";
+import type { Judgement } from "./judge.ts";
+import { allows, isFinal, type State, type Trigger, type WaitReason } from "./transitions.ts";
+
+/** The time in which one split is measured. */
+export interface Stage {
+  /** The index of the entry that began it. */
+  readonly id: number;
+  readonly since: number;
+  readonly baseline: readonly TrafficReading[] | null;
+  readonly judged: (Judgement & { readonly at: number }) | null;
+}
+
+export interface TimelineEntry {
+  readonly at: number;
+  /** Null: the leader. */
+  readonly by: string | null;
+  /** A state that it entered, or a verdict. */
+  readonly what: State | Judgement["verdict"];
+  readonly step: number;
+  readonly text: string;
+  readonly judgement?: Judgement;
+}
+
+export interface DeploymentRow extends Omit<typeof DeploymentRequested.Type, "type" | "v" | "id"> {
+  readonly by: string;
+  readonly requestedAt: number;
+  readonly from: number | null;
+  readonly state: State;
+  readonly since: number;
+  readonly step: number;
+  /** Gates up to this step are open. */
+  readonly approved: number;
+  readonly waiting: { readonly for: WaitReason; readonly in: State } | null;
+  /** The candidate's share as last ordered, and as last confirmed by the proxies. Null before the first. */
+  readonly split: number | null;
+  readonly confirmed: number | null;
+  readonly stage: Stage | null;
+  /** Why it waits, or why it did not complete. */
+  readonly reason: string;
+  /** The newest entries. */
+  readonly timeline: readonly TimelineEntry[];
+}
+export type Deployment = Stored<DeploymentRow>;
+
+const timelineKept = 100;
+
+export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" | "measured" | "state"> = {
+  name: "deployment",
+  indexes: {
+    // It has no workload yet, and may wait long for a job.
+    artifact: ({ state, release }) => (state === "queued" ? artifactsOf(release.spec.template).map(({ digest }) => digest) : []),
+    service: (_row, id) => [serviceOf(id)],
+    open: (row, id) => (isFinal(row.state) ? [] : [serviceOf(id)]),
+    state: ({ state }) => [state],
+    measured: (row) => (row.stage === null ? [] : [""]),
+  },
+};
+
+/** Newest first. */
+export const deploymentsOf = (world: World, service: string, index: "service" | "open" = "service"): readonly Deployment[] =>
+  world.by(deployments, index, service).toSorted((a, b) => b.row.release.number - a.row.release.number);
+
+export const activeOf = (world: World, service: string): Deployment | undefined =>
+  deploymentsOf(world, service, "open").find(({ row }) => row.state !== "queued");
+
+export function stepOf({ rollout, step }: DeploymentRow): Step {
+  const found = rollout.steps[step];
+  if (found === undefined) throw new Error(`a deployment is at step ${step}, which it does not have`);
+  return found;
+}
+export const isLastStep = ({ rollout, step }: DeploymentRow): boolean => step === rollout.steps.length - 1;
+
+/** The state that it is in, or waits in. */
+export const phaseOf = ({ state, waiting }: DeploymentRow): State => waiting?.in ?? state;
+
+type Details = Partial<Pick<typeof DeploymentAdvanced.Type, "step" | "waitsFor" | "from" | "reason">>;
+
+export function advance({ id, row }: Deployment, trigger: Trigger, state: State, { reason = "", ...details }: Details = {}) {
+  if (!allows(row.state, trigger, state)) throw new Error(`${trigger} does not lead from ${row.state} to ${state}`);
+  return DeploymentAdvanced.of(id, {
+    trigger,
+    state,
+    step: row.step,
+    ...details,
+    reason: reason.slice(0, reasonCharsMax).toWellFormed(),
+  });
+}
+
+export function evolveDeployment(
+  row: DeploymentRow | undefined,
+  event: DeploymentEvent,
+  context: EventContext,
+): DeploymentRow | undefined {
+  const { at, actor } = context;
+  if (event.type === "DeploymentRequested") {
+    const { cause, release, rollout, together } = event;
+    const start = {
+      state: "queued",
+      since: at,
+      step: 0,
+      approved: -1,
+      waiting: null,
+      split: null,
+      confirmed: null,
+      stage: null,
+    } as const;
+    return { cause, release, rollout, together, by: actor.name, requestedAt: at, from: null, ...start, reason: "", timeline: [] };
+  }
+  if (row === undefined) throw new Error(`${event.type} of deployment ${event.id}, which does not exist`);
+  const noted = (entry: Omit<TimelineEntry, "at" | "by">) => [
+    ...row.timeline.slice(1 - timelineKept),
+    { at, by: actor.role === "member" ? null : actor.name, ...entry },
+  ];
+  switch (event.type) {
+    case "DeploymentAdvanced":
+      return { ...advanced(row, event, context), timeline: noted({ what: event.state, step: event.step, text: event.reason }) };
+    case "DeploymentCountersNoted":
+      return { ...row, stage: row.stage && { ...row.stage, baseline: event.readings } };
+    case "DeploymentJudged": {
+      const { type: _type, v: _v, id: _id, ...judgement } = event;
+      const timeline = noted({ what: judgement.verdict, step: row.step, text: judgement.why, judgement });
+      return { ...row, stage: row.stage && { ...row.stage, judged: { ...judgement, at } }, timeline };
+    }
+    case "DeploymentForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("deployment", event);
+  }
+}
+
+function advanced(row: DeploymentRow, event: typeof DeploymentAdvanced.Type, context: EventContext): DeploymentRow {
+  const { trigger, state, step, waitsFor, from = row.from } = event;
+  if (!allows(row.state, trigger, state)) throw new Error(`${trigger} does not lead from ${row.state} to ${state}`);
+  return {
+    ...row,
+    from,
+    state,
+    since: context.at,
+    step,
+    approved: trigger === "promoted" ? step : row.approved,
+    waiting: waitsFor === undefined ? null : { for: waitsFor, in: row.state },
+    split: state === "shifting" ? stepOf({ ...row, step }).split : row.split,
+    confirmed: trigger === "routing-confirmed" ? row.split : row.confirmed,
+    stage: stageAfter(row, event, context),
+    reason: state === "rolled-back" ? row.reason : event.reason,
+  };
+}
+
+function stageAfter(
+  { stage, waiting }: DeploymentRow,
+  { trigger, state }: typeof DeploymentAdvanced.Type,
+  { at, index }: EventContext,
+): Stage | null {
+  const isRepeated = trigger === "resume-requested" && waiting?.for !== "paused" && state === "observing";
+  // While one entrance is late, the others send the candidate traffic already.
+  if (state === "shifting" || trigger === "routing-confirmed" || isRepeated)
+    return { id: index, since: at, baseline: null, judged: null };
+  // What a person has overruled must not be judged again.
+  return trigger === "promoted" || !allows(state, "stage-failed") ? null : stage;
+}

@@ -1,0 +1,75 @@
+import * as Schema from "effect/Schema";
+import { GroupName } from "../../kernel/labels.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
+import { Name } from "../../workloads/spec/spec.ts";
+import { FeedTarget } from "./feed-target.ts";
+
+/** The feature level of endpoints and feeds. */
+export const namesLevel = 4;
+const first = { v: 1, level: namesLevel } as const;
+
+const port = { name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) };
+
+export const EndpointFields = Schema.Struct({
+  node: NodeName,
+  pool: GroupName,
+  tenant: Schema.optionalKey(Name),
+  /** The service of an application, whose name it has in place of its workload's. */
+  alias: Schema.optionalKey(Name),
+  host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
+  /** In the order of the template. */
+  ports: listOf(Schema.Struct(port), 32),
+});
+
+/** The id is the placement's. */
+export const EndpointListed = defineEvent({ ...first, type: "EndpointListed", fields: { endpoint: EndpointFields } });
+export const EndpointUnlisted = defineEvent({ ...first, type: "EndpointUnlisted", fields: {} });
+
+export const endpointEvents = [EndpointListed, EndpointUnlisted];
+export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
+
+export const addressLevel = 6;
+
+/** What a node without a leader asks of an instance. Without one it only connects. */
+const Check = Schema.Struct({
+  port: Name,
+  timeoutMs: Index,
+  path: Schema.optionalKey(text(1_024)),
+  isTls: Schema.optionalKey(Schema.Boolean),
+  headers: Schema.optionalKey(Schema.Record(Schema.String, text(4_096))),
+});
+
+export const AddressFields = Schema.Struct({
+  tenant: Schema.optionalKey(Name),
+  /** `port` leads to the instances' port of that name. `isFixed`: instances have the same number on their nodes. */
+  ports: listOf(Schema.Struct({ ...port, isFixed: Schema.Boolean }), 96),
+  /** The workloads whose endpoints get connections, the stable release first. Weights add up to 10,000. */
+  sides: listOf(Schema.Struct({ workload: Name, weight: between(0, 10_000), check: Schema.optionalKey(Check) }), 2),
+  hasContainers: Schema.Boolean,
+  /** How long an instance that leaves may keep its connections. */
+  drainMs: Index,
+});
+
+/** The id is the service's name. */
+export const AddressSet = defineEvent({
+  v: 1,
+  level: addressLevel,
+  type: "ServiceAddressSet",
+  fields: { address: AddressFields },
+});
+export const AddressRemoved = defineEvent({ v: 1, level: addressLevel, type: "ServiceAddressRemoved", fields: {} });
+
+export const addressEvents = [AddressSet, AddressRemoved];
+export type AddressEvent = EventOf<(typeof addressEvents)[number]>;
+
+/** `order`: of the row as the leader read it. `fault` is empty when the target holds what it should. */
+export const feedOutcome = { order: Index, fault: diagnostic(500) };
+
+export const FeedSet = defineEvent({ ...first, type: "FeedSet", fields: { target: FeedTarget } });
+export const FeedRemovalOrdered = defineEvent({ ...first, type: "FeedRemovalOrdered", fields: {} });
+export const FeedObserved = defineEvent({ ...first, type: "FeedObserved", fields: feedOutcome });
+export const FeedRemoved = defineEvent({ ...first, type: "FeedRemoved", fields: {} });
+
+export const feedEvents = [FeedSet, FeedRemovalOrdered, FeedObserved, FeedRemoved];
+export type FeedEvent = EventOf<(typeof feedEvents)[number]>;

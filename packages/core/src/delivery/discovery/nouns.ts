@@ -1,0 +1,52 @@
+/** How services are found: docs/internals/names.md. */
+import { decoded } from "../../kernel/declared-backup.ts";
+import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
+import { feedFailing } from "./conditions.ts";
+import { addressRules, endpointRules, feedObstacle, feedRules } from "./decide.ts";
+import { addressEvents, addressLevel, endpointEvents, feedEvents, FeedRemovalOrdered, FeedSet, namesLevel } from "./events.ts";
+import { FeedTarget } from "./feed-target.ts";
+import { feedRoutes, serviceRoutes } from "./routes.ts";
+import { addresses, endpoints, evolveAddress, evolveEndpoint, evolveFeed, feeds, type FeedRow } from "./state.ts";
+
+export const endpoint = defineNoun({
+  ...endpoints,
+  events: endpointEvents,
+  commands: endpointRules,
+  evolve: evolveEndpoint,
+  // An older agent has no resolver, so it misses nothing.
+  view: { to: "all", broadcast: true, render: (row, level) => (level >= namesLevel ? row : undefined) },
+  routes: [serviceRoutes],
+});
+
+export const serviceAddress = defineNoun({
+  ...addresses,
+  events: addressEvents,
+  commands: addressRules,
+  evolve: evolveAddress,
+  view: { to: "all", broadcast: true, render: (row, level) => (level >= addressLevel ? row : undefined) },
+});
+
+const feedBackup: BackupCodec<FeedRow> = {
+  folder: "feeds",
+  // A second cluster made from the backup must not write to the same zone.
+  boundToCluster: true,
+  v: 1,
+  upcast: {},
+  wanted: ({ target }) => target,
+  observed: ({ target: _target, ...observed }) => observed,
+  row: (wanted, observed) => ({ target: wanted as FeedTarget, removing: false, order: 0, seen: null, ...(observed as object) }),
+  restore(id, now, wanted) {
+    if (wanted === undefined) return now?.removing === false ? [FeedRemovalOrdered.of(id, {})] : [];
+    return decoded(FeedTarget, wanted, (target) => feedObstacle(now?.target, target) ?? [FeedSet.of(id, { target })]);
+  },
+};
+
+export const feed = defineNoun({
+  ...feeds,
+  events: feedEvents,
+  commands: feedRules,
+  evolve: evolveFeed,
+  routes: [feedRoutes],
+  backup: feedBackup,
+  conditions: [feedFailing],
+});

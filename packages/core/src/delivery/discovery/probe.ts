@@ -1,0 +1,16 @@
+/** The question by which the leader learns whether an agent is there, and whom it reaches: docs/internals/names.md. */
+import type { HostPort } from "../../kernel/address.ts";
+
+export const probeTopic = "probe";
+export const probeTargetsMax = 200;
+export const connectMs = 1_000;
+
+/** Without targets it only asks for a sign of life. */
+export interface Probe {
+  readonly targets: readonly HostPort[];
+}
+
+/** For each target, whether it accepted a TCP connection. Null: the node could not try. */
+export interface ProbeAnswer {
+  readonly reached: readonly (boolean | null)[];
+}

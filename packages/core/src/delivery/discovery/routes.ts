@@ -1,0 +1,194 @@
+import * as Schema from "effect/Schema";
+import { aliasOf } from "../application/alias.ts";
+import { reject } from "../../kernel/command.ts";
+import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import type { World } from "../../kernel/world.ts";
+import { isActive, isServing, placements, type Placement } from "../../workloads/placement/state.ts";
+import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { lastingPorts } from "./address.ts";
+import { RemoveFeed, SetFeed } from "./commands.ts";
+import { noFeed, roomIn } from "./decide.ts";
+import { EndpointFields } from "./events.ts";
+import { FeedTarget } from "./feed-target.ts";
+import { clusterDomain, instanceName, serviceName } from "./naming.ts";
+import { endpoints, feeds, reportedEndpoint, type FeedRow } from "./state.ts";
+
+const summary = {
+  name: Schema.String,
+  dnsName: Schema.String,
+  tenant: Schema.NullOr(Schema.String),
+  pool: Schema.String,
+  /** `port` is null where each node picks one. */
+  ports: Schema.Array(Schema.Struct({ name: Schema.String, protocol: Schema.String, port: Schema.NullOr(Count) })),
+  /** "NAME:PORT" for each port: the lasting address, for workloads that use the service. */
+  addresses: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Instances that DNS shows. */
+  listed: Count,
+};
+const ServiceSummary = named("ServiceSummary", Schema.Struct(summary));
+export type ServiceSummary = typeof ServiceSummary.Type;
+
+const ServiceInstance = Schema.Struct({
+  name: Schema.String,
+  dnsName: Schema.String,
+  node: Schema.String,
+  /** `unconfirmed`: its node last called it healthy, but nobody reaches it, or the leader has yet to list it. */
+  state: Schema.Literals(["listed", "not-ready", "unconfirmed", "over-limit"]),
+  host: Schema.NullOr(Schema.String),
+  ports: EndpointFields.fields.ports,
+});
+const ServiceShown = named("Service", Schema.Struct({ ...summary, instances: Schema.Array(ServiceInstance) }));
+export type ServiceShown = typeof ServiceShown.Type;
+
+const params = { name: Schema.String };
+
+export const serviceRoutes = routeGroup("services", "Workloads with ports, and where their healthy instances answer.", {
+  list: route({
+    method: "GET",
+    path: "/v1/services",
+    roles: readers,
+    tenants: "own",
+    summary: "The services",
+    query: listQuery,
+    success: named("Services", Schema.Struct({ index: Count, services: Schema.Array(ServiceSummary), ...nextPage })),
+    list: {
+      name: "services",
+      tables: [workloads],
+      show: (_rows, id, { caller }, world) => {
+        const workload = visibleWorkload(world, caller, id);
+        return workload === undefined || whyNoService(workload) !== undefined ? undefined : summaryOf(world, workload);
+      },
+    },
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/services/{name}",
+    roles: readers,
+    tenants: "own",
+    summary: "One service with its instances",
+    params,
+    query: consistency,
+    success: ServiceShown,
+    read: (world, { params: { name }, caller }) => {
+      const release = world.by(workloads, "service", name).find(({ id }) => aliasOf(world, id) === name);
+      const workload = visibleWorkload(world, caller, release?.id ?? name);
+      if (workload === undefined)
+        return reject("not_found", `there is no service ${name}`, "aether service list shows the services");
+      const why = whyNoService(workload);
+      if (why !== undefined)
+        return reject(
+          "not_found",
+          `workload ${name} is no service: ${why}`,
+          "a service is a workload with [[ports]] that is no job",
+        );
+      const active = world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row));
+      const instances = active.toSorted((a, b) => a.row.slot.length - b.row.slot.length).map((one) => instanceOf(world, one));
+      return { ...summaryOf(world, workload), instances };
+    },
+  }),
+});
+
+function whyNoService({ row: { spec, wanted } }: Workload): string | undefined {
+  if (isRemoved(wanted)) return "it is removed";
+  if (spec.type === "job") return "it is a job";
+  return spec.template.ports.length === 0 ? "it has no ports" : undefined;
+}
+
+const summaryOf = (world: World, { id, row: { spec } }: Workload): ServiceSummary => ({
+  name: id,
+  dnsName: `${serviceName(aliasOf(world, id) ?? id)}.${clusterDomain}`,
+  tenant: spec.tenant ?? null,
+  pool: spec.constraints.pool,
+  ports: spec.template.ports.map(({ name, protocol, host }) => ({ name, protocol, port: host ?? null })),
+  addresses: lastingPorts(spec.template.ports).map((port) => `${spec.service ?? id}:${port}`),
+  listed: world.countBy(endpoints, "service", id),
+});
+
+function instanceOf(world: World, { id, row }: Placement): typeof ServiceInstance.Type {
+  const [listed, reported] = [world.get(endpoints, id)?.row, reportedEndpoint(world, id)];
+  const unlisted = !isServing(row) ? "not-ready" : reported && !roomIn(world)(id, reported) ? "over-limit" : "unconfirmed";
+  const { host = null, ports = [] } = listed ?? reported ?? {};
+  return {
+    name: `${row.workload}.${row.slot}`,
+    dnsName: `${instanceName({ service: aliasOf(world, row.workload) ?? row.workload, slot: row.slot })}.${clusterDomain}`,
+    node: row.node,
+    state: listed === undefined ? unlisted : "listed",
+    host,
+    ports,
+  };
+}
+
+const FeedShown = named(
+  "Feed",
+  Schema.Struct({
+    name: Schema.String,
+    target: FeedTarget,
+    /** `pending`: the leader has not compared the target since the last order. */
+    state: Schema.Literals(["pending", "ready", "failed"]),
+    removing: Schema.Boolean,
+    fault: Schema.NullOr(Schema.String),
+    /** Of this state and fault. */
+    since: Schema.NullOr(Count),
+  }),
+);
+export type FeedShown = typeof FeedShown.Type;
+
+function feedShown(name: string, { target, removing, order, seen }: FeedRow): FeedShown {
+  if (seen?.order !== order) return { name, target, state: "pending", removing, fault: null, since: null };
+  return { name, target, state: seen.fault === "" ? "ready" : "failed", removing, fault: seen.fault || null, since: seen.at };
+}
+
+const oneFeed = { path: "/v1/service-feeds/{name}", params } as const;
+
+export const feedRoutes = routeGroup(
+  "serviceFeeds",
+  "DNS zones and Consul catalogs that the leader keeps up with the services.",
+  {
+    list: route({
+      method: "GET",
+      path: "/v1/service-feeds",
+      roles: readers,
+      summary: "All feeds",
+      query: consistency,
+      success: named("Feeds", Schema.Struct({ index: Count, feeds: Schema.Array(FeedShown) })),
+      read: (world, { index }) => ({
+        index,
+        feeds: Array.from(world.all(feeds), ({ id, row }) => feedShown(id, row)).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+      }),
+    }),
+    get: route({
+      ...oneFeed,
+      method: "GET",
+      roles: readers,
+      summary: "One feed",
+      query: consistency,
+      success: FeedShown,
+      read: (world, { params: { name } }) => {
+        const row = world.get(feeds, name)?.row;
+        return row === undefined ? noFeed(name) : feedShown(name, row);
+      },
+    }),
+    set: route({
+      ...oneFeed,
+      method: "PUT",
+      roles: ["operator"],
+      summary: "Declare a feed, and have its target compared",
+      payload: FeedTarget,
+      success: Written,
+      command: (_world, request) => SetFeed.unparsed(request.params.name, { target: request.payload }),
+    }),
+    remove: route({
+      ...oneFeed,
+      method: "DELETE",
+      roles: ["operator"],
+      summary: "Take back what a feed has made and forget it; with force, only forget it",
+      query: { force: Schema.optionalKey(TrueOrFalse) },
+      success: Written,
+      command: (_world, request) => RemoveFeed.unparsed(request.params.name, { force: request.query.force === "true" }),
+    }),
+  },
+);

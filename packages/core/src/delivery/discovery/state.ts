@@ -1,0 +1,82 @@
+import { agents } from "../../cluster/agent/state.ts";
+import { aliasOf } from "../application/alias.ts";
+import { parseAddress } from "../../kernel/address.ts";
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { templateOf } from "../../workloads/placement/decide.ts";
+import { isActive, isServing, placements, workloadOf } from "../../workloads/placement/state.ts";
+import type { AddressRow } from "./address.ts";
+import type { EndpointRow } from "./endpoint.ts";
+import type { AddressEvent, EndpointEvent, FeedEvent } from "./events.ts";
+import type { FeedTarget } from "./feed-target.ts";
+
+export const endpoints: Table<EndpointRow, "service" | "cluster"> = {
+  name: "endpoint",
+  indexes: { service: (_row, id) => [workloadOf(id)], cluster: () => [""] },
+  sums: { cluster: ({ ports }) => ({ ports: ports.length }) },
+};
+
+export const evolveEndpoint = (_row: EndpointRow | undefined, event: EndpointEvent): EndpointRow | undefined =>
+  event.type === "EndpointListed" ? event.endpoint : undefined;
+
+/** Every agent stores every endpoint, so these bound its memory. */
+export const limits = { instancesOfService: 1_000, portsOfCluster: 20_000 };
+
+export const listedPorts = (world: World): number => world.sumBy(endpoints, "cluster", "")["ports"] ?? 0;
+
+/** The placement's endpoint by its node's last word. Undefined: it does not serve, or has no port. */
+export function reportedEndpoint(world: World, id: string): EndpointRow | undefined {
+  const row = world.get(placements, id)?.row;
+  if (row?.report == null || row.report.state.ports.length === 0) return undefined;
+  if (row.workloadType === "job" || !isActive(row) || !isServing(row)) return undefined;
+  const [{ host, ports: bound }, pool] = [row.report.state, world.get(agents, row.node)?.row.profile.pool];
+  const ports = (templateOf(world, row)?.ports ?? []).flatMap(({ name, protocol }) => {
+    const port = bound.find((one) => one.name === name)?.port;
+    return port === undefined ? [] : { name, protocol, port };
+  });
+  if (pool === undefined || ports.length === 0 || !isIpAddress(host)) return undefined;
+  const alias = aliasOf(world, row.workload);
+  return {
+    node: row.node,
+    pool,
+    ...(row.tenant !== undefined && { tenant: row.tenant }),
+    ...(alias !== undefined && { alias }),
+    host,
+    ports,
+  };
+}
+
+const isIpAddress = (host: string): boolean =>
+  parseAddress(`[${host.includes(":") ? "" : "::"}${host}]:1`) !== null && /[.:]/.test(host);
+
+export const addresses: Table<AddressRow> = { name: "service-address" };
+
+export const evolveAddress = (_row: AddressRow | undefined, event: AddressEvent): AddressRow | undefined =>
+  event.type === "ServiceAddressSet" ? event.address : undefined;
+
+export interface FeedRow {
+  readonly target: FeedTarget;
+  /** It takes back what it has made, and is then forgotten. */
+  readonly removing: boolean;
+  /** Index of the entry in which an operator last asked for something. */
+  readonly order: number;
+  /** The leader's last outcome, recorded when it changes. */
+  readonly seen: { readonly order: number; readonly fault: string; readonly at: number } | null;
+}
+
+export const feeds: Table<FeedRow> = { name: "feed" };
+
+export function evolveFeed(row: FeedRow | undefined, event: FeedEvent, { index, at }: EventContext): FeedRow | undefined {
+  switch (event.type) {
+    case "FeedSet":
+      return { target: event.target, removing: false, order: index, seen: null };
+    case "FeedRemovalOrdered":
+      return row && { ...row, removing: true, order: index };
+    case "FeedObserved":
+      return row && { ...row, seen: { order: event.order, fault: event.fault, at } };
+    case "FeedRemoved":
+      return undefined;
+    default:
+      throw foreignEvent("feed", event);
+  }
+}

@@ -1,0 +1,35 @@
+/** What the key `uses` puts into an instance's environment. */
+import { addressText } from "../../kernel/address.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { clusterDomain, serviceName } from "./naming.ts";
+
+const addressesMax = 100;
+
+export const variable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
+
+/** `turn` spreads the users over the instances. A service without any has only its name. */
+export function serviceVariables(service: string, instances: readonly Endpoint[], turn: number): Record<string, string> {
+  const prefix = `AETHER_SERVICE_${variable(service)}`;
+  const addresses = instances.slice(0, addressesMax).map(({ host, ports }) => addressText({ host, port: ports[0]?.port ?? 0 }));
+  const chosen = instances[turn % instances.length];
+  return {
+    [`${prefix}_NAME`]: `${serviceName(service)}.${clusterDomain}`,
+    [`${prefix}_ADDRESSES`]: addresses.join(","),
+    ...(chosen && {
+      [`${prefix}_HOST`]: chosen.host,
+      [`${prefix}_PORT`]: String(chosen.ports[0]?.port),
+      ...Object.fromEntries(chosen.ports.map(({ name, port }) => [`${prefix}_PORT_${variable(name)}`, String(port)])),
+    }),
+  };
+}
+
+/** The lasting address, as HOST:PORT: for the first port, and for each by its name. */
+export function addressVariables(
+  service: string,
+  address: { readonly host: string; readonly ports: readonly { readonly name: string; readonly port: number }[] } | undefined,
+): Record<string, string> {
+  const prefix = `AETHER_SERVICE_${variable(service)}_ADDRESS`;
+  const { host = "", ports = [] } = address ?? {};
+  const named = ports.toReversed().map(({ name, port }) => [`${prefix}_${variable(name)}`, addressText({ host, port })] as const);
+  return { ...Object.fromEntries(named), ...(ports[0] && { [prefix]: addressText({ host, port: ports[0].port }) }) };
+}

@@ -1,0 +1,69 @@
+/** What a service's lasting address should be, by the rows of its workloads and deployments. */
+import { sidesOf } from "../application/sides.ts";
+import { services, type Service } from "../application/state.ts";
+import { deploymentsOf } from "../deployment/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { defaultDrain, wholeWeight } from "../routing/spec.ts";
+import { remoteCheckOf } from "../../workloads/spec/checks.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { lastingPorts, type AddressRow } from "./address.ts";
+
+/** Undefined: there is no such service, or no workload uses it. */
+export function wantedAddress(world: World, name: string): AddressRow | undefined {
+  if (world.countBy(workloads, "uses", name) === 0) return undefined;
+  const service = world.get(services, name);
+  if (service !== undefined) return ofService(world, service);
+  const row = world.get(workloads, name)?.row;
+  if (row === undefined || isRemoved(row.wanted) || row.spec.type === "job") return undefined;
+  return addressOf([row.spec], [sideOf(name, wholeWeight, row.spec)], defaultDrain.requestsMs);
+}
+
+/** The shares are those of the service's routing, which exists only for a service with routes. */
+function ofService(world: World, service: Service): AddressRow | undefined {
+  const { stable, candidate, running, split } = sidesOf(world, service);
+  // Its ports are known from the request on, so a workload of the same blueprint can start first.
+  const releases = [stable?.release, candidate?.release, deploymentsOf(world, service.id, "open")[0]?.row.release].flatMap(
+    (release) => release ?? [],
+  );
+  const weights = running.length < 2 ? [wholeWeight] : [wholeWeight - (split ?? 0), split ?? 0];
+  const isHidden = stable === undefined && split === null;
+  return addressOf(
+    releases.map(({ spec }) => spec),
+    isHidden ? [] : running.map(({ workload, release }, at) => sideOf(workload, weights[at] ?? 0, release.spec)),
+    releases[0]?.drain.requestsMs ?? defaultDrain.requestsMs,
+  );
+}
+
+/** During a release it has the ports of both sides. */
+function addressOf(specs: readonly WorkloadSpec[], sides: AddressRow["sides"], drainMs: number): AddressRow | undefined {
+  const all = specs.flatMap(({ template: { ports } }) =>
+    lastingPorts(ports).map((port, at) => {
+      const { name = "", protocol = "tcp", host } = ports[at] ?? {};
+      return { name, protocol, port, isFixed: host === port };
+    }),
+  );
+  const ports = all.filter((one, at) => all.findIndex(({ name, port }) => name === one.name && port === one.port) === at);
+  const [first] = specs;
+  if (first === undefined || ports.length === 0) return undefined;
+  return {
+    ...(first.tenant !== undefined && { tenant: first.tenant }),
+    ports,
+    sides,
+    hasContainers: specs.some(({ template }) => template.kind === "container"),
+    drainMs,
+  };
+}
+
+/** Every agent gets the row, so it stays small. Another header may be a password that was written into the file. */
+const publicHeaders = /^(?:host|accept(?:-\w+)?|user-agent|x-forwarded-\w+)$/i;
+const checkCharsMax = 512;
+
+function sideOf(workload: string, weight: number, { template }: WorkloadSpec): AddressRow["sides"][number] {
+  const check = remoteCheckOf(template);
+  if (check === undefined) return { workload, weight };
+  const isPublic =
+    JSON.stringify(check).length <= checkCharsMax && Object.keys(check.headers ?? {}).every((name) => publicHeaders.test(name));
+  return { workload, weight, check: isPublic ? check : { port: check.port, timeoutMs: check.timeoutMs } };
+}

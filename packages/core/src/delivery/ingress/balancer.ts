@@ -1,0 +1,50 @@
+/** The noun `balancer`: a cloud's load balancer that entrances name. Ids are the vendor's names. */
+import * as Schema from "effect/Schema";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject } from "../../kernel/command.ts";
+import { defineCommand, defineEvent } from "../../kernel/define.ts";
+import { diagnostic, listOf, text } from "../../kernel/fields.ts";
+import { defineNoun } from "../../kernel/noun.ts";
+import type { Table } from "../../kernel/world.ts";
+import { BalancerName } from "./settings.ts";
+import { entrancesMax } from "./state.ts";
+
+export interface BalancerRow {
+  /** The vendor's ids of machines, ascending. */
+  readonly targets: readonly string[];
+  readonly isDone: boolean;
+  readonly fault: string;
+}
+
+export const balancers: Table<BalancerRow> = { name: "balancer" };
+
+const first = { v: 1, level: 4 } as const;
+const member = { roles: ["member"], id: BalancerName } as const;
+const wanted = { targets: listOf(text(512), entrancesMax) };
+const outcome = { isDone: Schema.Boolean, fault: diagnostic(500) };
+
+export const BalancerTargetsWanted = defineEvent({ ...first, type: "BalancerTargetsWanted", fields: wanted });
+/** The row of a balancer that has been emptied is removed. */
+export const BalancerReconciled = defineEvent({ ...first, type: "BalancerReconciled", fields: outcome });
+export const WantBalancerTargets = defineCommand({ ...member, type: "WantBalancerTargets", fields: wanted });
+export const RecordBalancer = defineCommand({ ...member, type: "RecordBalancer", fields: { ...wanted, ...outcome } });
+
+export const balancer = defineNoun({
+  ...balancers,
+  events: [BalancerTargetsWanted, BalancerReconciled],
+  commands: [
+    WantBalancerTargets.decidedBy((world, { id, targets }) => ({
+      events: isSameJson(world.get(balancers, id)?.row.targets, targets) ? [] : [BalancerTargetsWanted.of(id, { targets })],
+    })),
+    RecordBalancer.decidedBy((world, { id, targets, isDone, fault }) => {
+      const row = world.get(balancers, id)?.row;
+      if (!isSameJson(row?.targets, targets)) return reject("stale", `other targets of ${id} are wanted by now`);
+      return { events: row?.isDone === isDone && row.fault === fault ? [] : [BalancerReconciled.of(id, { isDone, fault })] };
+    }),
+  ],
+  evolve: (row, event): BalancerRow | undefined => {
+    if (event.type === "BalancerTargetsWanted") return { targets: event.targets, isDone: false, fault: "" };
+    const { targets = [] } = row ?? {};
+    return event.isDone && targets.length === 0 ? undefined : { targets, isDone: event.isDone, fault: event.fault };
+  },
+});

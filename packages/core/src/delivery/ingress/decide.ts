@@ -1,0 +1,108 @@
+import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { instances } from "../../cluster/cloud-instance/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { isNewer } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { agentRefusal, clusterRefusal, routingNeeds } from "./abilities.ts";
+import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
+import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
+import { level6Flags } from "./limits.ts";
+import type { EntranceSettings } from "./settings.ts";
+import { entrances, entrancesMax, mayServe } from "./state.ts";
+
+export const entranceRules = [
+  OpenEntrance.decidedBy((world, { id, settings }) => {
+    const row = world.get(entrances, id)?.row;
+    if (row?.closing === false && isSameJson(row.settings, settings)) return { events: [] };
+    if (row === undefined && world.count(entrances) >= entrancesMax)
+      return reject("too_many", `the cluster has ${entrancesMax} entrances`, "close one first: aether ingress close NODE");
+    return (
+      unfitNode(world, id) ??
+      unfitForBalancers(world, id, settings) ??
+      unfitProxy(world, id, settings) ??
+      unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] }
+    );
+  }),
+  CloseEntrance.decidedBy((world, { id }) => {
+    const row = world.get(entrances, id)?.row;
+    if (row === undefined) return reject("not_found", `node ${id} is no entrance`, "see: aether ingress list");
+    if (!mayServe(world, id)) return { events: [EntranceClosed.of(id, {})] };
+    return { events: row.closing ? [] : [EntranceCloseOrdered.of(id, {})] };
+  }),
+  ReportEntrance.decidedBy((world, { id, stamp, state }, { actor }) => {
+    const [row, agent] = [world.get(entrances, id)?.row, world.get(agents, id)?.row];
+    if (row === undefined || actor.name !== id) return reject("forbidden", `agent ${actor.name} is not the entrance ${id}`);
+    if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `entrance ${id} has a newer receipt`);
+    if (state.phase !== "closed") return { events: [EntranceReported.of(id, { stamp, state })] };
+    if (!row.closing) return reject("stale", `entrance ${id} was opened again`);
+    if (agent?.handover !== null || agent.report?.stamp.boot !== stamp.boot)
+      return reject("not_ready", `another boot of node ${id} may still serve`);
+    return { events: [EntranceClosed.of(id, {})] };
+  }),
+];
+
+function unfitNode(world: World, id: string): Rejection | undefined {
+  const agent = world.get(agents, id)?.row;
+  if (agent === undefined || standingOf(agent) !== "active")
+    return reject("not_found", `there is no node ${id} with an agent`, "see: aether node list");
+  if (agent.report !== null && agent.report.state.level < EntranceOpened.level)
+    return reject(
+      "feature_level",
+      `the agent of ${id} has version ${agent.report.state.version}, without a proxy`,
+      "upgrade it first",
+    );
+  return undefined;
+}
+
+const unfitForBalancers = (world: World, id: string, { loadBalancers = [] }: EntranceSettings): Rejection | undefined =>
+  loadBalancers.length > 0 && world.get(instances, id) === undefined
+    ? reject("conflict", `${id} is no machine that this cluster has made in a cloud`, "leave out --load-balancer")
+    : undefined;
+
+function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejection | undefined {
+  const { proxy, proxyProtocol, trustedProxies = [] } = settings;
+  const flags = level6Flags(settings).join(" and ");
+  const needing = (need: string): string | undefined =>
+    world
+      .by("routing", "needs", need)
+      .map((routing) => routing.id)
+      .toSorted()[0];
+  const [newer, http2] = [needing(routingNeeds.level6), needing(routingNeeds.haproxy)];
+  const refusal =
+    (flags === "" ? undefined : (clusterRefusal(world, flags) ?? agentRefusal(world, id, flags))) ??
+    (newer === undefined ? undefined : agentRefusal(world, id, `the routes of ${newer}`));
+  if (refusal !== undefined) return refusal;
+  // Whoever may send that line can claim any address.
+  if (proxyProtocol === true && trustedProxies.length === 0)
+    return reject("invalid", "the PROXY protocol is taken only from trusted proxies", "add --trusted-proxy NETWORK");
+  const what = proxyProtocol === true ? "the PROXY protocol" : http2 && `gRPC or HTTP/2 to the instances of ${http2}`;
+  const runs = proxy === "auto" ? world.get(entrances, id)?.row.report?.state.proxy : proxy;
+  return runs === "builtin" && what !== undefined
+    ? reject("conflict", `the built-in proxy cannot serve ${what}`, `install HAProxy on ${id}, and give --proxy haproxy`)
+    : undefined;
+}
+
+function unfitSettings(
+  world: World,
+  id: string,
+  { address, httpPort, httpsPort, virtual }: EntranceSettings,
+): Rejection | undefined {
+  if (httpPort === httpsPort) return reject("invalid", `HTTP and HTTPS cannot share port ${httpPort}`, "choose two ports");
+  // By name: routings read entrances, and two folders do not import each other.
+  const taken = [httpPort, httpsPort].find((port) => world.countBy("routing", "port", String(port)) > 0);
+  if (taken !== undefined) return reject("conflict", `a TCP route has port ${taken}`, "see: aether ingress route list");
+  if (virtual === undefined) return undefined;
+  if (address !== "0.0.0.0" && address !== "::")
+    return reject("invalid", "an entrance with a virtual address must listen on all addresses", "leave out --address");
+  const others = [...world.all(entrances)].flatMap((other) => (other.id === id ? [] : (other.row.settings.virtual ?? [])));
+  const clash = others.find((other) => (other.address === virtual.address) !== (other.routerId === virtual.routerId));
+  return (
+    clash &&
+    reject(
+      "conflict",
+      `the virtual address ${clash.address} has router id ${clash.routerId}`,
+      "give each address one --router-id of its own",
+    )
+  );
+}

@@ -1,0 +1,82 @@
+import * as Schema from "effect/Schema";
+import { agents } from "../../cluster/agent/state.ts";
+import { addressText } from "../../kernel/address.ts";
+import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { balancers } from "./balancer.ts";
+import { CloseEntrance, OpenEntrance } from "./commands.ts";
+import { EntranceSettings, proxyKinds } from "./settings.ts";
+import { entrances, mayServe, type EntranceRow } from "./state.ts";
+
+export const EntranceShown = named(
+  "Entrance",
+  Schema.Struct({
+    node: Schema.String,
+    state: Schema.Literals(["starting", "serving", "waiting", "failed", "closing", "silent", "lost"]),
+    settings: EntranceSettings,
+    proxy: Schema.NullOr(Schema.Literals(proxyKinds)),
+    /** The IP address at which it is reached; empty until its agent has said it. */
+    host: Schema.String,
+    url: Schema.NullOr(Schema.String),
+    message: Schema.String,
+  }),
+);
+export type EntranceShown = typeof EntranceShown.Type;
+
+export const shownEntrances = (world: World): readonly EntranceShown[] =>
+  [...world.all(entrances)].map((entrance) => show(world, entrance)).toSorted((a, b) => (a.node < b.node ? -1 : 1));
+
+function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
+  const { settings, report } = row;
+  const { phase = "starting", proxy = null, host = "", message = "" } = report?.state ?? {};
+  const agent = world.get(agents, id)?.row;
+  const isLost = !mayServe(world, id) && agent?.key !== null;
+  const state =
+    row.closing || phase === "closed" ? "closing" : isLost ? "lost" : agent?.contact === "suspected" ? "silent" : phase;
+  const faults = (settings.loadBalancers ?? []).flatMap((name) => {
+    const { fault = "" } = world.get(balancers, name)?.row ?? {};
+    return fault === "" ? [] : [`load balancer ${name}: ${fault}`];
+  });
+  const url = host === "" ? null : `http://${addressText({ host, port: settings.httpPort })}`;
+  return { node: id, state, settings, proxy, host, url, message: [message, ...faults].filter(Boolean).join("; ") };
+}
+
+const params = { node: Schema.String };
+
+export const entranceRoutes = routeGroup("entrances", "Nodes that take the traffic of services.", {
+  list: route({
+    method: "GET",
+    path: "/v1/entrances",
+    roles: readers,
+    tenants: "own",
+    summary: "The entrances",
+    description: "A tenant's people get no messages, which may name the hosts of others.",
+    query: consistency,
+    success: Schema.Struct({ index: Count, entrances: Schema.Array(EntranceShown) }),
+    read: (world, { index, caller }) => ({
+      index,
+      entrances: shownEntrances(world).map((one) => (tenantOf(caller) === undefined ? one : { ...one, message: "" })),
+    }),
+  }),
+  open: route({
+    method: "PUT",
+    path: "/v1/entrances/{node}",
+    roles: ["operator"],
+    summary: "Make a node an entrance, or change its settings",
+    params,
+    payload: EntranceSettings,
+    success: Written,
+    command: (_world, { params: { node }, payload }) => OpenEntrance.unparsed(node, { settings: payload }),
+  }),
+  close: route({
+    method: "DELETE",
+    path: "/v1/entrances/{node}",
+    roles: ["operator"],
+    summary: "Stop a node's proxy",
+    params,
+    success: Written,
+    command: (_world, { params: { node } }) => CloseEntrance.unparsed(node, {}),
+  }),
+});

@@ -1,0 +1,72 @@
+/** A release: one version of a service, with all that a rollback brings back. */
+import * as Schema from "effect/Schema";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { between, listOf, matching } from "../../kernel/fields.ts";
+import { instancesMax, Route, Routing } from "../routing/spec.ts";
+import { ScalingPolicy } from "../scaling/policy.ts";
+import { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { Rollout } from "./rollout.ts";
+
+/** Short enough for "-r" and a number to fit the name of a workload. */
+export const ServiceName = matching(
+  /^[a-z](?:[a-z0-9-]{0,30}[a-z0-9])?$/,
+  "1 to 32 lower-case letters, digits and inner hyphens, a letter first",
+);
+export const DeploymentId = matching(/^[a-z][a-z0-9-]{0,31}\.[1-9]\d{0,5}$/, "SERVICE.NUMBER");
+export const ReleaseNumber = between(1, 999_999);
+export const Version = matching(/^\P{Cc}{0,64}$/u, "one line of at most 64 characters");
+
+/** Two releases share one routing. */
+export const [totalMax, routesMax] = [instancesMax / 2, 16];
+export const Total = between(0, totalMax);
+
+export const Content = Schema.Struct({
+  version: Version,
+  /** Its `replicas` and `service` do not count. */
+  spec: WorkloadSpec,
+  routes: listOf(Route, routesMax),
+  drain: Routing.fields.drain,
+  concurrency: Routing.fields.concurrency,
+  /** Its instances replace those of the release before, and do not run beside them. */
+  inPlace: Schema.Boolean,
+});
+export type Content = typeof Content.Type;
+
+export const Release = Schema.Struct({ number: ReleaseNumber, ...Content.fields });
+export type Release = typeof Release.Type;
+
+/** What a blueprint says of a service besides its release. It takes effect at once. */
+export const Settings = Schema.Struct({
+  instances: Total,
+  minAvailable: Schema.NullOr(between(1, totalMax)),
+  rollout: Rollout,
+  scaling: Schema.optionalKey(ScalingPolicy),
+});
+export type Settings = typeof Settings.Type;
+
+export const DeclaredService = Schema.Struct({ name: ServiceName, settings: Settings, content: Content });
+export type DeclaredService = typeof DeclaredService.Type;
+
+/** Volumes belong to a workload's name, so releases in place share one. */
+export const workloadName = (service: string, { number, inPlace }: Pick<Release, "number" | "inPlace">): string =>
+  inPlace ? service : `${service}-r${number}`;
+
+export const deploymentId = (service: string, number: number): string => `${service}.${number}`;
+export const serviceOf = (deployment: string): string => deployment.slice(0, deployment.indexOf("."));
+
+/** Why two releases of this spec cannot run side by side. */
+export function inPlaceReason({ template: { volumes, singleton, stay, ports } }: WorkloadSpec): string | undefined {
+  if (volumes.length > 0) return "has volumes";
+  if (singleton) return "is a singleton";
+  if (stay === true) return "stays on its nodes";
+  return ports.some(({ host }) => host !== undefined) ? "has a fixed port" : undefined;
+}
+
+/** Other differences need no new instances. */
+export const runsTheSame = (a: Content, b: Content): boolean =>
+  a.inPlace === b.inPlace && isSameJson(a.spec.template, b.spec.template);
+
+export const isSameContent = (a: Content, b: Content): boolean => isSameJson({ ...a, number: 0 }, { ...b, number: 0 });
+
+export const floorOf = ({ instances, minAvailable, scaling }: Settings): number =>
+  scaling?.min ?? minAvailable ?? Math.ceil(instances / 2);

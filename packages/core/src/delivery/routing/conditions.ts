@@ -1,0 +1,20 @@
+import { entrances } from "../ingress/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import { routings, type RoutingRow } from "./state.ts";
+
+/** An entrance that is open and silent has the alert of its node. */
+export const routesUnserved: Condition<RoutingRow> = {
+  name: "routes-unserved",
+  about: "a service has routes, and no node is an entrance",
+  severity: "warning",
+  forMs: 30_000,
+  wokenBy: { [entrances.name]: (world) => Array.from(world.all(routings), ({ id }) => id) },
+  check: ({ routing }, name, world) =>
+    routing.routes.length === 0 || world.count(entrances) > 0
+      ? null
+      : {
+          summary: `the routes of ${name} lead nowhere: no node is an entrance`,
+          next: { when: "to open one", command: "aether entrance open NODE" },
+          needsPerson: true,
+        },
+};

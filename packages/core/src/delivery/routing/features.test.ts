@@ -1,0 +1,115 @@
+import { beforeEach, describe, expect, it } from "vitest";
+import { certificateController } from "../certificate/decide.ts";
+import { certificates } from "../certificate/state.ts";
+import { defaultSettings, type EntranceSettings } from "../ingress/settings.ts";
+import type { Command } from "../../kernel/command.ts";
+import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { SetRouting } from "./commands.ts";
+import { defaultDrain, type HttpRoute } from "./spec.ts";
+
+let bench: RulesBench;
+let sequence = 0;
+const leader = memberOf("n1");
+
+/** "done", or the reason and its message. */
+function told(command: Command): string {
+  const answer = bench.try(command);
+  return "rejected" in answer ? `${answer.reason}: ${answer.message}` : "done";
+}
+const routed = (id: string, tenant: string | null, route: Partial<HttpRoute>) => {
+  const routes = [{ host: "shop.test", path: "/", ...route }];
+  return told(
+    SetRouting.of(id, { routing: { tenant, routes, sides: [], rules: [], sticky: null, drain: defaultDrain, concurrency: 0 } }),
+  );
+};
+const open = (id: string, more: Partial<EntranceSettings> = {}) =>
+  told({ type: "OpenEntrance", id, settings: { ...defaultSettings, ...more } });
+
+function report(node: string, type: string, state: object): void {
+  const stamp = { epoch: { generation: 1, index: 1_000 + ++sequence }, boot: "boot", sequence };
+  bench.try({ type, id: node, stamp, state }, { name: node, role: "agent" });
+}
+
+beforeEach(() => {
+  bench = readyCluster(1);
+  bench.try({ type: "BeginGeneration", id: "current" }, leader);
+  for (const [name, level] of Object.entries({ old: 5, new: 6 })) {
+    const hash = String(level).repeat(64);
+    bench.try({ type: "CreateAgentToken", id: hash.slice(0, 12), hash });
+    bench.try({ type: "JoinAgent", id: name, hash, key: hash, address: "192.0.2.7" }, leader);
+    report(name, "ReportAgent", { version: `0.${level}.0`, level, running: 0, strays: [], refused: [], obeys: null });
+  }
+});
+
+describe("a wildcard host", () => {
+  it("takes no host of another tenant or of the cluster, and loses none to them", () => {
+    expect([routed("a", "bank", { host: "pay.shop.test" }), routed("b", null, { host: "www.own.test" })]).toEqual([
+      "done",
+      "done",
+    ]);
+    for (const host of ["*.shop.test", "*.own.test"]) expect(routed("c", "shop", { host })).toMatch(/^conflict/);
+    expect(routed("c", "shop", { host: "*.eu.shop.test" })).toBe("done");
+    for (const host of ["de.eu.shop.test", "*.eu.shop.test"])
+      expect(routed("d", "bank", { host, path: "/x" })).toMatch(/^conflict/);
+    expect([routed("d", "shop", { host: "de.eu.shop.test" }), routed("e", "bank", { host: "*.shop.test" })]).toEqual([
+      "done",
+      "done",
+    ]);
+  });
+
+  it("covers no IP address, no top-level domain for a tenant, and gets nothing from ACME", () => {
+    expect(routed("a", "shop", { host: "*.0.2.10" })).toMatch(/^invalid: .*IP addresses/);
+    expect(routed("a", "shop", { host: "*.localhost" })).toMatch(/^forbidden/);
+    expect(routed("a", null, { host: "*.shop.test", tls: "acme" })).toMatch(/^invalid: .*DNS challenge/);
+  });
+
+  it("has its certificate in a secret whose path a person can type", () => {
+    routed("a", null, { host: "*.shop.test", tls: "cluster" });
+    for (const command of certificateController.reconcile(
+      bench.world,
+      { sweep: true, changed: new Set(), due: [] },
+      0,
+    ) as Command[])
+      bench.try(command, leader);
+    expect(bench.world.get(certificates, "*.shop.test")?.row.secret).toBe("entrances/issued/_.shop.test");
+  });
+});
+
+describe("what an entrance cannot do is refused by name", () => {
+  it.each([
+    [{ host: "*.shop.test" }, "a wildcard host"],
+    [{ redirectHttps: true }, "redirect_https"],
+    [{ redirectHost: "www.shop.test" }, "redirect_host"],
+    [{ stripPrefix: true }, "strip_prefix"],
+    [{ protocol: "grpc" }, "gRPC or HTTP/2 to instances"],
+  ] as const)("an agent of 0.5.0 and the route %j, whichever comes first", (route, name) => {
+    expect([routed("shop", null, route), open("new")]).toEqual(["done", "done"]);
+    expect(open("old")).toMatch(/^feature_level: .*0\.5\.0.*the routes of shop/);
+    expect([routed("shop", null, {}), open("old")]).toEqual(["done", "done"]);
+    expect(routed("shop", null, route)).toBe(
+      `feature_level: the agent of old has version 0.5.0, whose entrance cannot serve ${name}`,
+    );
+  });
+
+  it("an agent of 0.5.0 and new settings", () => {
+    expect(open("old", { trustedProxies: [] })).toMatch(/^feature_level: .*--trusted-proxy/);
+    expect(open("old", { limits: { headerBytes: 65_536 } })).toMatch(/^feature_level: .*a limit/);
+  });
+
+  it("the built-in proxy and gRPC, also where `auto` has chosen it", () => {
+    open("new");
+    report("new", "ReportEntrance", { phase: "serving", proxy: "builtin", host: "192.0.2.7", message: "" });
+    expect(routed("shop", null, { protocol: "grpc" })).toMatch(/^conflict: the entrance new runs the built-in proxy.*gRPC/);
+    expect([open("new", { proxy: "haproxy" }), routed("shop", null, { protocol: "grpc" })]).toEqual(["done", "done"]);
+    expect(open("new", { proxy: "builtin" })).toMatch(/^conflict: the built-in proxy cannot serve gRPC.*shop/);
+  });
+
+  it("the PROXY protocol from anybody, or in the built-in proxy", () => {
+    const trusting = { proxyProtocol: true, trustedProxies: ["10.0.0.0/8"] } as const;
+    expect(open("new", { proxyProtocol: true })).toMatch(/^invalid: .*only from trusted proxies/);
+    expect(open("new", { ...trusting, proxy: "builtin" })).toMatch(
+      /^conflict: the built-in proxy cannot serve the PROXY protocol/,
+    );
+    expect(open("new", trusting)).toBe("done");
+  });
+});

@@ -1,0 +1,41 @@
+import * as Schema from "effect/Schema";
+import { Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import { entrancesBehind } from "./confirmation.ts";
+import { Routing } from "./spec.ts";
+import { routings } from "./state.ts";
+
+export const RoutingShown = named(
+  "Routing",
+  Schema.Struct({
+    service: Schema.String,
+    revision: Count,
+    /** The live entrances that have not confirmed this revision. */
+    behind: Schema.Array(Schema.String),
+    ...Routing.fields,
+  }),
+);
+export type RoutingShown = typeof RoutingShown.Type;
+
+export const routingRoutes = routeGroup("routings", "How the entrances send traffic to services.", {
+  list: route({
+    method: "GET",
+    path: "/v1/routings",
+    roles: readers,
+    tenants: "own",
+    summary: "Each service's routes, sides and weights",
+    description: paging,
+    query: listQuery,
+    success: Schema.Struct({ index: Count, routings: Schema.Array(RoutingShown), ...nextPage }),
+    list: {
+      name: "routings",
+      tables: [routings],
+      show: (rows, service, { caller }, world): RoutingShown | undefined => {
+        const row = rows.get(routings, service)?.row;
+        if (row === undefined || !sees(caller, row.routing.tenant)) return undefined;
+        return { service, revision: row.revision, behind: entrancesBehind(world, service, row.revision), ...row.routing };
+      },
+    },
+  }),
+});

@@ -1,0 +1,117 @@
+/** How the entrances send one service's traffic to its instances. The rules are in docs/internals/routing.md. */
+import * as Schema from "effect/Schema";
+import { IpAddress, Port } from "../ingress/settings.ts";
+import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
+import { Name } from "../../workloads/spec/spec.ts";
+import { anyHost, defaultDrain, drainingMax, isHttp, sidesMax, wholeWeight } from "./plan.ts";
+
+export { anyHost, defaultDrain, isHttp, sidesMax, wholeWeight };
+
+export const instancesMax = 1_000;
+export const pathCharsMax = 200;
+
+export const RoutingId = matching(/^[a-z0-9][a-z0-9._@-]{0,127}$/, "1 to 128 lower-case letters, digits and . _ @ -");
+export const SideName = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "1 to 64 letters, digits and . _ -");
+export const InstanceId = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, "1 to 128 letters, digits and . _ -");
+
+const label = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
+const dnsName = `${label}(?:\\.${label})*`;
+export const HostName = matching(new RegExp(`^(?=.{1,253}$)${dnsName}$`), "a DNS name in lower case, such as shop.example.com");
+export const Host = matching(
+  new RegExp(`^(?:\\*|(?=.{1,253}$)(?:\\*\\.)?${dnsName})$`),
+  'a DNS name in lower case, such as shop.example.com or *.example.com, or "*" for every other name',
+);
+/** As it is sent (RFC 3986, 3.3). It covers what lies below it: "/api" takes "/api/cart", and not "/apis". */
+export const Path = matching(
+  new RegExp(`^(?=.{1,${pathCharsMax}}$)(?:/|(?:/[A-Za-z0-9._~!$&'()*+,;=:@%-]+)+)$`),
+  `"/", or a path such as /api without a last slash, percent-encoded, of at most ${pathCharsMax} characters`,
+);
+/** Who signs the host's certificate; or the secret that holds its chain and key as PEM. */
+export const Tls = Schema.Union([Schema.Literals(["cluster", "acme"]), Schema.Struct({ secret: text(200) })]);
+export type Tls = typeof Tls.Type;
+
+export const HttpRoute = Schema.Struct({
+  host: Host,
+  path: Path,
+  tls: Schema.optionalKey(Tls),
+  // The rest has feature level 6: see features.ts.
+  redirectHttps: Schema.optionalKey(Schema.Literal(true)),
+  /** A request for another name is redirected to this one. */
+  redirectHost: Schema.optionalKey(HostName),
+  stripPrefix: Schema.optionalKey(Schema.Literal(true)),
+  /** What the instances of its release speak. Proxies follow `http2` of each side, so two releases may differ. */
+  protocol: Schema.optionalKey(Schema.Literals(["http2", "grpc"])),
+});
+export type HttpRoute = typeof HttpRoute.Type;
+export const TcpRoute = Schema.Struct({ port: Port });
+export const Route = Schema.Union([HttpRoute, TcpRoute]);
+export type Route = typeof Route.Type;
+
+/** `id`: its placement. */
+export const Instance = Schema.Struct({ id: InstanceId, host: IpAddress, port: Port });
+export type Instance = typeof Instance.Type;
+
+/** One release or variant. Counters go by its name, so name it for the release and not for its present role. */
+export const Side = Schema.Struct({
+  name: SideName,
+  weight: between(0, wholeWeight),
+  instances: listOf(Instance, instancesMax),
+  /** Its instances speak HTTP/2 without TLS. Feature level 6. */
+  http2: Schema.optionalKey(Schema.Literal(true)),
+});
+export type Side = typeof Side.Type;
+
+/** A request that has this header or cookie with exactly this value goes to `side`, whatever the weights are. */
+export const Rule = Schema.Struct({
+  by: Schema.Literals(["header", "cookie"]),
+  name: matching(/^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,64}$/, "a name of 1 to 64 characters, as HTTP allows it for a header"),
+  value: matching(/^[!-~](?:[ -~]{0,126}[!-~])?$/, "1 to 128 printable ASCII characters, without a space at either end"),
+  side: SideName,
+});
+export type Rule = typeof Rule.Type;
+
+const DrainMs = between(0, 86_400_000);
+
+export const Routing = Schema.Struct({
+  tenant: Schema.NullOr(Name),
+  routes: listOf(Route, 32),
+  sides: listOf(Side, sidesMax),
+  /** The first that matches counts. */
+  rules: listOf(Rule, 16),
+  /** Visitors keep their side while this text stays. Null: each request is drawn anew. */
+  sticky: Schema.NullOr(text(128)),
+  /** How long an instance that is no longer listed may finish requests, and websockets or TCP connections. */
+  drain: Schema.Struct({ requestsMs: DrainMs, connectionsMs: DrainMs }),
+  /** Requests that an entrance sends to one instance at a time; more wait in its queue. 0: no limit. */
+  concurrency: between(0, 100_000),
+});
+export type Routing = typeof Routing.Type;
+
+/** Under "routing/ID" in the view of each entrance. */
+export interface RoutingView extends Routing {
+  readonly revision: number;
+  /** Tells it from a removed routing with the same name and revision, so that an entrance that was away reports again. */
+  readonly created?: number;
+  /** An instance that has none is only connected to. Level 6. */
+  readonly checks?: readonly SharedCheck[];
+}
+
+/** Of the instances that differ only in the port that is checked. `ports`: by instance. */
+export interface SharedCheck extends Omit<InstanceCheck, "port"> {
+  readonly ports: Readonly<Record<string, number>>;
+}
+
+/** How an entrance without a leader checks an instance. Without `path` it only connects. */
+export interface InstanceCheck {
+  readonly port: number;
+  readonly timeoutMs: number;
+  readonly path?: string;
+  readonly isTls?: boolean;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** No new request follows an earlier revision. `draining`: instances that it does not list, and that still have connections. */
+export const RoutingReport = Schema.Struct({ revision: Index, draining: listOf(InstanceId, drainingMax) });
+export type RoutingReport = typeof RoutingReport.Type;
+
+export const routeText = (route: Route): string => (isHttp(route) ? `${route.host}${route.path}` : `TCP port ${route.port}`);

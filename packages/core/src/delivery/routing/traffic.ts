@@ -1,0 +1,71 @@
+/** What the proxies count, and how the leader reads it. None of it is in the log. */
+import * as Schema from "effect/Schema";
+import { Index, listOf, text } from "../../kernel/fields.ts";
+import { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic } from "./counters.ts";
+import { RoutingId, SideName } from "./spec.ts";
+
+export { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic };
+
+export const Traffic = Schema.Struct({
+  /** Requests that were answered, by the instance or with an error of the proxy; and TCP connections. */
+  requests: Index,
+  /** Those of them with a status from 500 on, or that no instance took. Not 4xx, and not clients that gave up. */
+  errors: Index,
+  latency: listOf(Index, latencyBoundsMs.length + 1),
+  /** At this moment. Websockets and TCP connections are in flight while they are open. */
+  inFlight: Index,
+  queued: Index,
+  /** Requests that ended without an instance's answer: the client gave up, or the proxy answered. Feature level 6. */
+  unanswered: Schema.optionalKey(Index),
+  /** At this moment: requests whose answer has not begun. Feature level 6. */
+  waiting: Schema.optionalKey(Index),
+});
+export type Traffic = typeof Traffic.Type;
+
+/** Counted from 0 since `series` last changed. */
+export const SideReading = Schema.Struct({ routing: RoutingId, side: SideName, series: text(64), ...Traffic.fields });
+export type SideReading = typeof SideReading.Type;
+
+export interface TrafficReading {
+  readonly entrance: string;
+  readonly sides: readonly SideReading[];
+}
+
+/** The leader's port. It asks the live entrances, and never rejects: one that is late has no reading. */
+export type ReadTraffic = (routings: readonly string[]) => Promise<readonly TrafficReading[]>;
+
+/** The lowest bound within which this share (0 to 1) of the answers began. Infinity beyond the last bound; null without answers. */
+export function latencyQuantileMs({ latency }: Pick<Traffic, "latency">, share: number): number | null {
+  let left = share * latency.reduce((sum, count) => sum + count, 0);
+  const at = latency.findIndex((count) => count > 0 && (left -= count) <= 0);
+  return at < 0 ? null : (latencyBoundsMs[at] ?? Infinity);
+}
+
+/** Turns the readings of one routing into what happened since the last ones. An entrance's first reading only sets its start. */
+export class TrafficMeter {
+  readonly #routing: string;
+  readonly #last = new Map<string, readonly SideReading[]>();
+
+  constructor(routing: string) {
+    this.#routing = routing;
+  }
+
+  /** By side, over all entrances. `inFlight`, `queued` and `waiting` are those of now. What an entrance missed comes with its next reading. */
+  advance(readings: readonly TrafficReading[]): ReadonlyMap<string, Traffic> {
+    const sums = new Map<string, Traffic>();
+    for (const { entrance, sides } of readings) {
+      const [last, own] = [this.#last.get(entrance), sides.filter(({ routing }) => routing === this.#routing)];
+      for (const now of own) {
+        const before = last === undefined ? now : last.find(({ side, series }) => side === now.side && series === now.series);
+        const since = addTraffic(
+          now,
+          { ...(before ?? noTraffic), inFlight: 0, queued: 0, ...(before?.waiting !== undefined && { waiting: 0 }) },
+          -1,
+        );
+        sums.set(now.side, addTraffic(sums.get(now.side) ?? noTraffic, since));
+      }
+      this.#last.set(entrance, own);
+    }
+    return sums;
+  }
+}

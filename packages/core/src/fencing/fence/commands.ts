@@ -1,0 +1,34 @@
+import { Because } from "../levels/events.ts";
+import { defineCommand } from "../../kernel/define.ts";
+import { Index, listOf, NodeName } from "../../kernel/fields.ts";
+import { Evidence } from "./events.ts";
+
+const operator = { roles: ["operator"], id: NodeName, fields: { because: Because } } as const;
+const member = { roles: ["member"], id: NodeName } as const;
+const inStep = { ...member, fields: { step: Index, evidence: Evidence } };
+
+export const reviewedMax = 500;
+
+export const RequestFence = defineCommand({ ...operator, type: "RequestFence" });
+/** The operator states that the node is off. */
+export const ConfirmFence = defineCommand({ ...operator, type: "ConfirmFence" });
+export const CancelFence = defineCommand({ ...operator, type: "CancelFence" });
+
+/** It leaves a fence that is open as it is, unless only a lease has proven it. */
+export const RequestHealingFence = defineCommand({ ...member, type: "RequestHealingFence", fields: { because: Because } });
+/** The intent to delete the machine of this attempt. Its agent is expected anew. */
+export const ReplaceFencedMachine = defineCommand({ ...member, type: "ReplaceFencedMachine", fields: { attempt: Index } });
+/** Requests, holds, resumes and closes, as the rows demand. The id is any of the names. */
+export const ReviewFences = defineCommand({ ...member, type: "ReviewFences", fields: { names: listOf(NodeName, reviewedMax) } });
+/** Answer: a `Step`, or none if no level starts. */
+export const StartFenceLevel = defineCommand({ ...member, type: "StartFenceLevel", fields: {} });
+/** Answer `true` if the order may go out. */
+export const OrderFencePowerOff = defineCommand({ ...inStep, type: "OrderFencePowerOff" });
+/** Answer `true` if this reading completes the proof. */
+export const RecordFenceOff = defineCommand({ ...inStep, type: "RecordFenceOff" });
+export const RecordLeaseExpiry = defineCommand({
+  ...member,
+  type: "RecordLeaseExpiry",
+  fields: { step: Index, waitedMs: Index },
+});
+export const FailFenceLevel = defineCommand({ ...inStep, type: "FailFenceLevel" });

@@ -1,0 +1,78 @@
+/** Asking for a fence, confirming it and cancelling it. */
+import { agents, isGone } from "../../cluster/agent/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { noSuchNode } from "../levels/decide.ts";
+import { isNode, levelsOf } from "../levels/state.ts";
+import { reject } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { PlacementAbandoned } from "../../workloads/placement/events.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
+import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
+import { Guards } from "./guards.ts";
+import { contactOf, incarnationOf, runningOn } from "./review.ts";
+import { fences } from "./state.ts";
+import { pendingStates, type FenceState } from "./transitions.ts";
+
+export const fenceRules = [
+  RequestFence.decidedBy((world, { id, because }, { at }) => {
+    if (!isNode(world, id)) return noSuchNode(id);
+    const row = world.get(fences, id)?.row;
+    const isWorthSwitching = outlastsProof(world, id) && levelsOf(world, id).some(({ type }) => type !== "lease");
+    if ((row?.state === "proven" && !isWorthSwitching) || (row?.state === "acting" && row.cause === "operator"))
+      return { events: [] };
+    const held = new Guards(world).holdOf(id, "operator");
+    if (held === null) return { events: [requested(world, id, "operator", because, at)] };
+    const hint = held.hold === "lock" ? `unlock it first: aether fence unlock ${id}` : "bring the other members back first";
+    return reject("conflict", `node ${id} cannot be fenced: ${held.evidence}`, hint);
+  }),
+  ConfirmFence.decidedBy((world, { id, because }, { at }) => {
+    const [state, contact, incarnation] = [stateOf(world, id), contactOf(world, id), incarnationOf(world, id)];
+    const leaseRuns = reject("not_ready", `the lease of node ${id} may not have run out yet`, "try again in half a minute");
+    const ofEarlierBoxes = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnation);
+    if (ofEarlierBoxes.length > 0)
+      return (world.get(agents, id)?.row.handover ?? null) === null
+        ? { events: ofEarlierBoxes.map((each) => PlacementAbandoned.of(each.id, { because })) }
+        : leaseRuns;
+    if (!isNode(world, id)) return noSuchNode(id);
+    if (state === "proven" && !outlastsProof(world, id))
+      return { events: givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) };
+    if (contact === "reachable")
+      return reject(
+        "conflict",
+        `node ${id} still speaks, so it is not off`,
+        "if it went off just now, try again in half a minute",
+      );
+    if (contact !== "lost") return leaseRuns;
+    const proven = FenceProven.of(id, { by: "operator", evidence: because });
+    return { events: state === "closed" ? [requested(world, id, "operator", because, at), proven] : [proven] };
+  }),
+  CancelFence.decidedBy((world, { id, because }) => {
+    const state = stateOf(world, id);
+    if (state === "closed") return reject("not_found", `node ${id} has no open fence`, "aether fence list shows the fences");
+    if (state === "proven")
+      return reject(
+        "illegal_transition",
+        `the fence of ${id} is proven`,
+        `it closes when the node is back; see: aether fence show ${id}`,
+      );
+    return { events: pendingStates.includes(state) ? [FenceCancelled.of(id, { because })] : [] };
+  }),
+];
+
+/** Something may run on there, which a proof by the lease says nothing of. */
+const outlastsProof = (world: World, node: string): boolean =>
+  world.get(fences, node)?.row.proof?.by === "lease" &&
+  (theCluster(world)?.row.featureLevel ?? 1) >= 6 &&
+  (runningOn(world, node).length > 0 || (world.get(agents, node)?.row.report?.state.strays.length ?? 0) > 0);
+
+/** A proof by the lease does not end these. */
+function givenUp(world: World, node: string) {
+  const agent = world.get(agents, node)?.row;
+  return agent !== undefined && isGone(agent) ? world.by(placements, "node", node).filter(({ row }) => row.stay === true) : [];
+}
+
+const stateOf = (world: World, node: string): FenceState => world.get(fences, node)?.row.state ?? "closed";
+
+const requested = (world: World, node: string, cause: Cause, because: string, at: number) =>
+  FenceRequested.of(node, { cause, because, incarnation: incarnationOf(world, node), notBefore: at });

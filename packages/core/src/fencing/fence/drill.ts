@@ -1,0 +1,95 @@
+/** What would stop if the members were gone now (docs/without-members.md). */
+import * as Schema from "effect/Schema";
+import { arePortsHeld } from "../../cluster/agent/horizon.ts";
+import { agents, portHoldsLevel } from "../../cluster/agent/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { cutOffChooser, stopsWhenCutOff } from "../../workloads/placement/cut-off.ts";
+import { isActive, placements, type PlacementRow } from "../../workloads/placement/state.ts";
+import { poolOf } from "../../workloads/pool/state.ts";
+import { storeFor } from "../../workloads/secret-store/state.ts";
+import { sealedAt } from "../../workloads/secret/state.ts";
+import { secretPathsOf } from "../../workloads/spec/secrets.ts";
+import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
+
+const Text = Schema.String;
+/** `next`: what would keep it going. */
+const Stop = Schema.Struct({ kind: Schema.Literals(["entrance", "instance"]), name: Text, node: Text, why: Text, next: Text });
+type Stop = typeof Stop.Type;
+type Cause = Pick<Stop, "why" | "next">;
+
+export const QuorumDrill = named(
+  "QuorumDrill",
+  Schema.Struct({
+    stops: Schema.Array(Stop),
+    /** Jobs whose due times would wait for a leader. */
+    schedules: Schema.Array(Text),
+    /** Workloads whose secrets are kept off the disk. With no member left, an instance waits for one after its node's reboot. */
+    needSecrets: Schema.Array(Text),
+    goesOn: Schema.Struct({ entrances: Count, instances: Count }),
+  }),
+);
+export type QuorumDrill = typeof QuorumDrill.Type;
+
+export function drillQuorum(world: World): QuorumDrill {
+  const [stops, schedules, goesOn] = [new Array<Stop>(), new Array<string>(), { entrances: 0, instances: 0 }];
+  const needSecrets = new Set<string>();
+  for (const { id: node, row } of world.all(entrances)) {
+    if (row.closing) continue;
+    const cause = tooOld(world, node) ?? portsNotHeld(world);
+    if (cause === null) goesOn.entrances += 1;
+    else stops.push({ kind: "entrance", name: node, node, ...cause });
+  }
+  for (const workload of world.all(workloads)) {
+    if (workload.row.nextRunAt !== null) schedules.push(workload.id);
+    const choose = cutOffChooser(world, workload);
+    for (const { row } of world.by(placements, "workload", workload.id)) {
+      if (!isActive(row)) continue;
+      const [name, { node }] = [`${row.workload}.${row.slot}`, row];
+      if (row.stay !== true && namesMembersSecret(world, workload.row)) needSecrets.add(workload.id);
+      if (!stopsWhenCutOff(row)) goesOn.instances += 1;
+      else stops.push({ kind: "instance", name, node, ...causeOf(world, workload, row, choose(node) === "run") });
+    }
+  }
+  const keyOf = ({ kind, name }: Stop): string => `${kind} ${name}`;
+  return {
+    stops: stops.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)),
+    schedules: schedules.toSorted(),
+    needSecrets: [...needSecrets].toSorted(),
+    goesOn,
+  };
+}
+
+/** Any other is a file of the node. */
+const namesMembersSecret = (world: World, { spec }: WorkloadRow): boolean =>
+  secretPathsOf(spec.template, spec.tenant ?? null).some(
+    (path) => (sealedAt(world, path) ?? storeFor(world, path)) !== undefined,
+  );
+
+function causeOf(world: World, { id, row: { spec } }: Stored<WorkloadRow>, { node }: PlacementRow, wouldRunOn: boolean): Cause {
+  const restart = `aether workload restart ${id}`;
+  if (wouldRunOn) return { why: "it was placed under an earlier choice", next: restart };
+  if (spec.template.whenCutOff === "stop") return { why: "its file says so", next: 'write when_cut_off = "run"' };
+  const profile = world.get(agents, node)?.row.profile;
+  const pool = profile === undefined ? spec.constraints.pool : poolOf(world, profile);
+  return (
+    tooOld(world, node) ?? { why: "it needs its node's lease", next: `aether pool set ${pool} --when-cut-off run; ${restart}` }
+  );
+}
+
+function tooOld(world: World, node: string): Cause | null {
+  if ((theCluster(world)?.row.featureLevel ?? 1) < portHoldsLevel)
+    return { why: "the cluster is not finalized at 0.6.0", next: "aether cluster upgrade --finalize" };
+  return (world.get(agents, node)?.row.report?.state.level ?? 0) < portHoldsLevel
+    ? { why: "its agent is older than 0.6.0", next: `upgrade the agent of ${node}` }
+    : null;
+}
+
+function portsNotHeld(world: World): Cause | null {
+  if (arePortsHeld(world)) return null;
+  const old = world.by(agents, "has", "no-port-holds").map(({ id }) => id);
+  const names = old.length > 3 ? `${old.slice(0, 3).join(", ")} and ${old.length - 3} more` : old.join(", ");
+  return { why: "agents older than 0.6.0 hold no ports back", next: `upgrade or drain ${names}` };
+}

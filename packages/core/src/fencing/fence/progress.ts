@@ -1,0 +1,113 @@
+/** What a fence waits for, and what an operator can do about it. */
+import { agents } from "../../cluster/agent/state.ts";
+import { levelsOf } from "../levels/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import { poolOf } from "../../workloads/pool/state.ts";
+import type { Hold } from "./events.ts";
+import { contactOf, incarnationOf } from "./review.ts";
+import type { Progress } from "./shapes.ts";
+import { fences, type FenceRow } from "./state.ts";
+
+export function progressOf(world: World, node: string): Progress {
+  const row = world.get(fences, node)?.row;
+  if (row === undefined || row.state === "closed") return byItself(null, closureTexts[row?.closed ?? "never"]);
+  if (row.proof !== null) {
+    if (hasLeft(world, node)) return byItself(null, `proven by ${row.proof.by}; the node has left`);
+    const canSwitch = levelsOf(world, node).some(({ type }) => type !== "lease");
+    const next = canSwitch ? { when: "to bring it back", command: `aether node power ${node} on` } : null;
+    return { ...byItself("return", `proven by ${row.proof.by}; closes when it is back`), next };
+  }
+  if (row.state === "cancelled") return byPerson("statement", "cancelled by an operator", statement(node));
+  if (row.hold !== null) return held(world, node, row.hold.hold);
+  if (row.state === "requested") return byItself("delay", "waits for its first level to start");
+  const progress = attempt(world, node, row);
+  if (row.rounds === 0) return progress;
+  // The alarm stays on while the levels are tried again.
+  const cancel = { when: "the node still speaks; to give up", command: `aether fence cancel ${node} --reason TEXT` };
+  return { ...progress, needsPerson: true, next: contactOf(world, node) === "reachable" ? cancel : statement(node) };
+}
+
+export const hasLeft = (world: World, node: string): boolean =>
+  world.get(agents, node)?.row.left !== false && world.get(members, node)?.row.left !== false;
+
+export const strandedProgress = (node: string, isEarlier: boolean): Progress =>
+  byPerson("statement", `nothing proves ${isEarlier ? "an earlier box of this name" : "the box"} off`, statement(node));
+
+/** Why an instance of this box waits. */
+export function unprovenText(world: World, instance: string, node: string, incarnation = incarnationOf(world, node)): string {
+  const row = world.get(fences, node)?.row;
+  const fact = `${instance} may still run on ${node}`;
+  // An instance that outlasts a proof needs no lease, and the proof was by the lease.
+  const isCovered = row?.proof === null && row.state !== "closed" && row.incarnation === incarnation;
+  const { status, next } = isCovered
+    ? progressOf(world, node)
+    : strandedProgress(node, incarnation !== incarnationOf(world, node));
+  return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
+}
+
+const statement = (node: string) => ({
+  when: "if you know that box to be off",
+  command: `aether fence confirm ${node} --reason TEXT`,
+});
+
+export function poolOfNode(world: World, node: string): string | null {
+  const agent = world.get(agents, node)?.row;
+  return agent === undefined ? null : poolOf(world, agent.profile);
+}
+
+const closureTexts = {
+  never: "it has never been fenced",
+  returned: "the node speaks again",
+  replaced: "another box has its name",
+  unneeded: "no work waits for it any more",
+  recovered: "it is from before a recovery",
+};
+
+function attempt(world: World, node: string, { state, trying }: FenceRow): Progress {
+  if (state === "unproven")
+    return levelsOf(world, node).length === 0
+      ? byItself("statement", "the node has no fence level")
+      : byItself("retry", "every level has failed; they are tried again");
+  if (trying === null) return byItself("delay", "a level has failed; the next one starts");
+  if (trying.level === "lease") return byItself("lease", "waits for the lease to run out");
+  const awaited = contactOf(world, node) === "reachable" ? "the node's silence" : "the second reading";
+  return trying.offAt === null
+    ? byItself("power", `${trying.level} is switching it off`)
+    : byItself("second-reading", `${trying.level} reads off; waits for ${awaited}`);
+}
+
+function held(world: World, node: string, hold: Hold): Progress {
+  // With the flag first, a node that is named like a verb is taken as a node.
+  const anyway = ["to switch it off anyway", `aether fence start --reason TEXT ${node}`] as const;
+  const { when: ifOff, command: confirm } = statement(node);
+  const texts: Record<Hold, readonly [status: string, when: string, command: string]> = {
+    lock: ["the node is locked", "to let it go on", `aether fence unlock ${node}`],
+    quorum: ["no quorum would be left", `bring the other members back, or ${ifOff}`, confirm],
+    boot: ["the node has 10 minutes to boot", ...anyway],
+    recovery: ["the node has not spoken since the recovery", ...anyway],
+    maintenance: ["the node is in maintenance", ...anyway],
+    stay: ["the node runs a workload that stays", ...anyway],
+    pool: [
+      "too many nodes of the pool are silent",
+      "if the network is not at fault",
+      `aether fence start --held ${poolOfNode(world, node)} --reason TEXT`,
+    ],
+  };
+  const [status, when, command] = texts[hold];
+  return { ...byPerson("guard", `held: ${status}`, { when, command }), needsPerson: hold !== "boot" };
+}
+
+const byItself = (waitsFor: Progress["waitsFor"], status: string): Progress => ({
+  waitsFor,
+  status,
+  needsPerson: false,
+  next: null,
+});
+
+const byPerson = (waitsFor: Progress["waitsFor"], status: string, next: Progress["next"]): Progress => ({
+  waitsFor,
+  status,
+  needsPerson: true,
+  next,
+});

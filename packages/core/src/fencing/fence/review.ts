@@ -1,0 +1,99 @@
+/** The steps of a fence that follow from the rows alone. */
+import { agents, isJudged, standingOf } from "../../cluster/agent/state.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
+import { isNode, levelsOf } from "../levels/state.ts";
+import { instances } from "../../cluster/cloud-instance/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import { isTiedByData } from "../../workloads/placement/decide.ts";
+import { boxKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
+import { poolOf, rulesOf } from "../../workloads/pool/state.ts";
+import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
+import type { Guards } from "./guards.ts";
+import { fences, type FenceRow } from "./state.ts";
+import { stragglersMs } from "./times.ts";
+import { pendingStates } from "./transitions.ts";
+
+/** The next one, or null. */
+export function review(world: World, guards: Guards, node: string, now: number): FenceEvent | null {
+  const row = world.get(fences, node)?.row;
+  if (row !== undefined && !isNode(world, node)) return FenceForgotten.of(node, {});
+  if (row === undefined || row.state === "closed") return request(world, node, now);
+  // The power may be cut already.
+  if (row.trying?.ordered === true && row.incarnation === incarnationOf(world, node)) return null;
+  return interruption(world, guards, node, row, now);
+}
+
+/** What must happen in place of the fence's next act. */
+export function interruption(world: World, guards: Guards, node: string, row: FenceRow, now: number): FenceEvent | null {
+  const why = closureOf(world, node, row);
+  if (why !== null) return FenceClosed.of(node, { why });
+  if (!pendingStates.includes(row.state)) return null;
+  const held = guards.holdOf(node, row.cause);
+  if (held?.hold === row.hold?.hold) return null;
+  if (held !== null) return FenceHeld.of(node, held);
+  return FenceResumed.of(node, { notBefore: Math.max(row.notBefore, now + (row.hold?.hold === "pool" ? stragglersMs : 0)) });
+}
+
+/** When its next level starts; Infinity while it waits for something else. */
+export function startOf(world: World, node: string, row: FenceRow): number {
+  if (!pendingStates.includes(row.state) || row.hold !== null) return Infinity;
+  return row.state === "unproven" && levelsOf(world, node).length === 0 ? Infinity : row.notBefore;
+}
+
+export const incarnationOf = (world: World, node: string): number | null => world.get(agents, node)?.row.incarnation ?? null;
+
+/** The singletons of a box that only a switch or a statement proves ended. */
+export const runningOn = (world: World, node: string, incarnation = incarnationOf(world, node)): readonly PlacementRow[] =>
+  world.by(placements, "singleton", boxKey(node, incarnation ?? -1)).flatMap(({ row }) => (row.whenCutOff === "run" ? row : []));
+
+/** Its agent's; a member's own only if it has none. */
+export function contactOf(world: World, node: string) {
+  const agent = world.get(agents, node)?.row;
+  return agent !== undefined && isJudged(agent) ? agent.contact : memberContactOf(world, node);
+}
+
+/** Nobody listens for a member that has left, so its row would stay `reachable` for ever. */
+export function memberContactOf(world: World, node: string) {
+  const row = world.get(members, node)?.row;
+  return row === undefined || (row.left && row.contact !== "lost") ? "unknown" : row.contact;
+}
+
+/** Whether a member's machine has come after the fence. A member has no incarnation that would tell. */
+export function hasNewMachine(world: World, node: string, { requested }: FenceRow): boolean {
+  const machine = world.get(instances, node);
+  if (machine === undefined || machine.row.agent !== undefined || machine.index <= requested.index) return false;
+  return ["wanted", "accepted", "running", "enrolled"].includes(machine.row.state);
+}
+
+function request(world: World, node: string, now: number): FenceEvent | null {
+  const agent = world.get(agents, node)?.row;
+  if ((agent?.contact !== "suspected" && agent?.contact !== "lost") || !needsProof(world, node)) return null;
+  const notBefore = now + rulesOf(world, poolOf(world, agent.profile)).fenceAfterMs;
+  return FenceRequested.of(node, { cause: "silence", because: "it is silent", incarnation: agent.incarnation, notBefore });
+}
+
+/** A box is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons. */
+function needsProof(world: World, node: string): boolean {
+  const agent = world.get(agents, node)?.row;
+  if (agent === undefined || !isJudged(agent)) return false;
+  const box = boxKey(node, agent.incarnation);
+  if (standingOf(agent) !== "active") return world.countBy(placements, "singleton", box) > 0;
+  // Only exclusive placements have volumes, which spares reading the rows of most nodes.
+  if (world.countBy(placements, "movable", box) > world.countBy(placements, "exclusive", node)) return true;
+  return world.by(placements, "movable", box).some(({ row }) => !isTiedByData(world, row));
+}
+
+function closureOf(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
+  const { state, cause, incarnation } = row;
+  if (isInherited(world, row.requested.index)) return "recovered";
+  const outlasting = row.proof?.by === "lease" ? runningOn(world, node, incarnation).length : 0;
+  if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > outlasting)
+    return null;
+  if (incarnation !== incarnationOf(world, node) || hasNewMachine(world, node, row)) return "replaced";
+  const isPending = pendingStates.includes(state);
+  if (isPending && cause === "operator") return null;
+  if (contactOf(world, node) === "reachable") return "returned";
+  if (cause === "healing" && world.get(members, node)?.row.contact === "reachable") return "returned";
+  return isPending && cause === "silence" && !needsProof(world, node) ? "unneeded" : null;
+}

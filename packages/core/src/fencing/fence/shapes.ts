@@ -1,0 +1,67 @@
+/** Fences as the API shows them (docs/internals/fence-api.md). */
+import * as Schema from "effect/Schema";
+import { Fencing } from "../levels/events.ts";
+import { Level, LevelType } from "../levels/levels.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { contacts } from "../../cluster/member/transitions.ts";
+import { Cause, Closure, Hold, Prover } from "./events.ts";
+import { fenceStates } from "./transitions.ts";
+
+const { NullOr, String: Text, Struct } = Schema;
+
+export const Progress = Struct({
+  waitsFor: NullOr(Schema.Literals(["delay", "guard", "power", "second-reading", "lease", "retry", "statement", "return"])),
+  /** The same in words. It holds no evidence, because tenants read it too. */
+  status: Text,
+  needsPerson: Schema.Boolean,
+  /** What an operator can type to go on, and when that is right. */
+  next: NullOr(Struct({ when: Text, command: Text })),
+});
+export type Progress = typeof Progress.Type;
+
+export const FenceShown = named(
+  "Fence",
+  Struct({
+    node: Text,
+    version: Count,
+    /** `none`: the node has never had a fence. */
+    state: Schema.Literals([...fenceStates, "none"]),
+    since: NullOr(Count),
+    cause: NullOr(Cause),
+    because: NullOr(Text),
+    requested: NullOr(Struct({ index: Count, at: Count, by: Text })),
+    contact: Schema.Literals(contacts),
+    pool: NullOr(Text),
+    ...Progress.fields,
+    hold: NullOr(Struct({ hold: Hold, evidence: Text })),
+    /** The level that is being tried. */
+    level: NullOr(LevelType),
+    nextTryAt: NullOr(Count),
+    rounds: Count,
+    failures: Schema.Array(Struct({ level: LevelType, evidence: Text })),
+    proof: NullOr(Struct({ by: Prover, evidence: Text, at: Count })),
+    closed: NullOr(Closure),
+    /** They start nowhere else without a proof. */
+    instances: Schema.Array(Text),
+    /** Singletons wait for a statement about a box that had this name before. */
+    earlierBox: Schema.Boolean,
+    /** Singletons that may still run there, because the proof is by the lease. */
+    runsOn: Schema.optionalKey(Schema.Array(Text)),
+  }),
+);
+export type FenceShown = typeof FenceShown.Type;
+
+export const LevelsShown = named(
+  "FenceLevels",
+  Struct({
+    node: Text,
+    /** Those in effect. */
+    levels: Schema.Array(Level),
+    declared: Schema.Boolean,
+    /** Levels were declared for an earlier box of this name, and are ignored. */
+    outdated: Schema.Boolean,
+    lock: Fencing.fields.lock,
+    watchdog: NullOr(Struct({ timeoutMs: Count, virtual: Schema.Boolean })),
+  }),
+);
+export type LevelsShown = typeof LevelsShown.Type;

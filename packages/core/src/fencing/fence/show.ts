@@ -1,0 +1,104 @@
+/** A node's fence and its levels for readers. */
+import { agents, isGone } from "../../cluster/agent/state.ts";
+import { declaredLevels, fencings, levelsOf } from "../levels/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { isTiedByData } from "../../workloads/placement/decide.ts";
+import { endsByFence, placements, type PlacementRow } from "../../workloads/placement/state.ts";
+import { hasLeft, poolOfNode, progressOf, strandedProgress } from "./progress.ts";
+import { contactOf, incarnationOf, runningOn, startOf } from "./review.ts";
+import type { FenceShown, LevelsShown } from "./shapes.ts";
+import { fences } from "./state.ts";
+
+const never = {
+  state: "none",
+  since: null,
+  cause: null,
+  because: null,
+  requested: null,
+  hold: null,
+  trying: null,
+  rounds: 0,
+  failures: [],
+  proof: null,
+  closed: null,
+} as const;
+
+export function showFence(world: World, node: string): FenceShown {
+  const { row, version = 0 } = world.get(fences, node) ?? {};
+  const { state, since, cause, because, requested, hold, trying, rounds, failures, proof, closed } = row ?? never;
+  const stranded = strandedOn(world, node);
+  const earlierBox = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
+  const waiting =
+    isOpen(world, node) && state !== "proven"
+      ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
+      : stranded;
+  const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : progressOf(world, node);
+  // Also once it is closed: the fence of a node that speaks closes right after its proof.
+  const runsOn = proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
+  const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
+  return {
+    node,
+    version,
+    state,
+    since,
+    cause,
+    because,
+    requested,
+    contact: contactOf(world, node),
+    pool: poolOfNode(world, node),
+    ...progress,
+    ...(runsOn.length > 0 && { runsOn }),
+    ...(state === "proven" &&
+      runsOn.length > 0 &&
+      stranded.length === 0 && { status: `proven by lease; ${runsOn[0]} may still run there`, next: null }),
+    // Other work has moved without a proof, and a person has had the last word on a cancelled fence.
+    needsPerson:
+      progress.needsPerson && (waiting.length > 0 || hold?.hold === "pool" || (cause !== "silence" && state !== "cancelled")),
+    hold,
+    level: trying?.level ?? null,
+    nextTryAt: nextTryAt === Infinity ? null : nextTryAt,
+    rounds,
+    failures,
+    proof,
+    closed,
+    instances: waiting.map(nameOf),
+    earlierBox,
+  };
+}
+
+export function showLevels(world: World, node: string): LevelsShown {
+  const { levels = null, lock = null } = world.get(fencings, node)?.row ?? {};
+  const declared = declaredLevels(world, node) !== null;
+  const watchdog = world.get(agents, node)?.row.report?.state.watchdog ?? null;
+  return { node, levels: levelsOf(world, node), declared, outdated: !declared && levels !== null, lock, watchdog };
+}
+
+/** Its fence is open, or singletons wait for a statement. */
+export const isUnsettled = (world: World, node: string): boolean => isOpen(world, node) || strandedOn(world, node).length > 0;
+
+/** The proof of a node that has left is kept, but waits for nothing. */
+function isOpen(world: World, node: string): boolean {
+  const state = world.get(fences, node)?.row.state ?? "closed";
+  return state !== "closed" && !(state === "proven" && hasLeft(world, node));
+}
+
+const nameOf = ({ workload, slot }: PlacementRow): string => `${workload}.${slot}`;
+
+const exclusiveOn = (world: World, node: string): readonly PlacementRow[] =>
+  world.by(placements, "exclusive", node).map(({ row }) => row);
+
+/**
+ * Singletons that the cluster frees by no fence of its own: those of an earlier box, those that stay on a box that was given up, and
+ * those that have outlasted a proof by the lease and could run elsewhere.
+ */
+function strandedOn(world: World, node: string): readonly PlacementRow[] {
+  const agent = world.get(agents, node)?.row;
+  const fence = world.get(fences, node)?.row;
+  const isByLease = fence?.state === "proven" && fence.proof?.by === "lease";
+  return exclusiveOn(world, node).filter((row) => {
+    if (row.singleton !== true) return false;
+    if (agent?.incarnation !== row.incarnation) return true;
+    if (row.whenCutOff === "run") return isByLease && (isGone(agent) || !isTiedByData(world, row));
+    return row.stay === true && isGone(agent);
+  });
+}

@@ -1,0 +1,107 @@
+/** The leader's commands: levels and their evidence. */
+import { agents, isJudged, reportedIn } from "../../cluster/agent/state.ts";
+import type { LeaseLevel, PowerLevel } from "../levels/levels.ts";
+import { levelsOf } from "../levels/state.ts";
+import { currentGeneration } from "../../cluster/generation/state.ts";
+import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { isTiedByData } from "../../workloads/placement/decide.ts";
+import type { PlacementRow } from "../../workloads/placement/state.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { Guards } from "./guards.ts";
+import { contactOf, incarnationOf, interruption, memberContactOf, review, runningOn, startOf } from "./review.ts";
+import { fences, type FenceRow } from "./state.ts";
+import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
+
+/** A level that has started: a switch to use, or a time to wait. */
+export type Step = { readonly step: number } & ({ readonly power: PowerLevel } | { readonly waitMs: number });
+
+type Trying = FenceRow & { readonly trying: NonNullable<FenceRow["trying"]> };
+
+export const stepRules = [
+  commands.ReviewFences.decidedBy((world, { names }, { at }) => {
+    const guards = new Guards(world);
+    return { events: [...new Set(names)].flatMap((node) => review(world, guards, node, at) ?? []) };
+  }),
+  commands.StartFenceLevel.decidedBy((world, { id }, { at }) => {
+    const row = world.get(fences, id)?.row;
+    if (row === undefined || at < startOf(world, id, row)) return { events: [] };
+    const instead = interruption(world, new Guards(world), id, row, at);
+    if (instead !== null) return { events: [instead] };
+    const [level, step] = [levelsOf(world, id)[row.position], row.step + 1];
+    if (level === undefined) return { events: [events.FenceUnproven.of(id, { notBefore: at + retryMs(row.rounds) })] };
+    const started = events.FenceLevelStarted.of(id, { step, position: row.position, level: level.type });
+    if (level.type !== "lease") return { events: [started], answer: { step, power: level } satisfies Step };
+    const waitMs = leaseObstacle(world, id, row) ?? leaseWaitOf(world, id, level);
+    return typeof waitMs === "number"
+      ? { events: [started], answer: { step, waitMs } satisfies Step }
+      : { events: [started, events.FenceLevelFailed.of(id, { level: "lease", evidence: waitMs })] };
+  }),
+  commands.OrderFencePowerOff.decidedBy(
+    inStep((world, row, { id, evidence }, at) => {
+      const instead = interruption(world, new Guards(world), id, row, at);
+      return { events: [instead ?? events.FencePowerOffOrdered.of(id, { evidence })], answer: instead === null };
+    }),
+  ),
+  commands.RecordFenceOff.decidedBy(
+    inStep((world, { trying: { level, offAt } }, { id, evidence }, at) => {
+      if (offAt === null) return { events: [events.FenceReadOff.of(id, { evidence })], answer: false };
+      const speaks = contactOf(world, id) === "reachable" || memberContactOf(world, id) === "reachable";
+      if (at - offAt < readingsApartMs || speaks) return { events: [], answer: false };
+      return { events: [events.FenceProven.of(id, { by: level, evidence })], answer: true };
+    }),
+  ),
+  commands.RecordLeaseExpiry.decidedBy(
+    inStep((world, { position }, { id, waitedMs }) => {
+      const level = levelsOf(world, id)[position];
+      const failed = (evidence: string) => ({ events: [events.FenceLevelFailed.of(id, { level: "lease", evidence })] });
+      if (level?.type !== "lease") return failed("its levels have changed");
+      const waitMs = leaseWaitOf(world, id, level);
+      if (typeof waitMs === "string") return failed(waitMs);
+      if (waitedMs < waitMs) return failed("the timeout of its watchdog has grown");
+      const ground = level.by === "watchdog" ? "a watchdog stands behind its deadman" : "its resources refuse older epochs";
+      const evidence = `no lease for ${(waitedMs / 1_000).toFixed(1)} s, and ${ground}`;
+      return { events: [events.FenceProven.of(id, { by: "lease", evidence })] };
+    }),
+  ),
+  commands.FailFenceLevel.decidedBy(
+    inStep((_world, { trying: { level } }, { id, evidence }) => ({
+      events: [events.FenceLevelFailed.of(id, { level, evidence })],
+    })),
+  ),
+];
+
+/** A proof by the lease would end the search, so later switches get one round first. No more: other singletons wait for the lease. */
+function leaseObstacle(world: World, node: string, { cause, rounds, position }: FenceRow): string | null {
+  if (cause === "healing") return "a lease does not show that its machine is off";
+  const hasLaterSwitch = levelsOf(world, node).some(({ type }, at) => at > position && type !== "lease");
+  // Nobody's power is cut for an instance that could not move, unless an operator asks.
+  const counts = (row: PlacementRow): boolean => cause === "operator" || !isTiedByData(world, row);
+  const waiting = rounds === 0 && hasLaterSwitch ? runningOn(world, node).find(counts) : undefined;
+  return waiting === undefined ? null : `${waiting.workload}.${waiting.slot} runs on without a lease, so the switches go first`;
+}
+
+/** How long the node must be without a lease, or why that would prove nothing. */
+export function leaseWaitOf(world: World, node: string, { by }: LeaseLevel): number | string {
+  const agent = world.get(agents, node)?.row;
+  if (agent === undefined || !isJudged(agent)) return "it has no agent";
+  if (reportedIn(agent) !== currentGeneration(world)?.generation)
+    return "it has not reported since the recovery, so the cluster before may still renew its lease";
+  if (by === "epochs") return leaseProofMs(0);
+  const watchdog = agent.report?.state.watchdog;
+  return watchdog === undefined ? "its agent has reported no watchdog" : leaseProofMs(watchdog.timeoutMs);
+}
+
+/** Evidence counts only for the step and the box that it was gathered for. */
+function inStep<C extends Command & { readonly step: number }>(
+  rule: (world: World, row: Trying, command: C, at: number) => Decision,
+): Decide<C> {
+  return (world, command, { at }) => {
+    const { id, step } = command;
+    const row = world.get(fences, id)?.row;
+    if (row?.step !== step || row.trying === null || row.incarnation !== incarnationOf(world, id))
+      return reject("stale", `the fence of ${id} is past step ${step}`);
+    return rule(world, { ...row, trying: row.trying }, command, at);
+  };
+}

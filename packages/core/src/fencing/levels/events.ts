@@ -1,0 +1,23 @@
+import * as Schema from "effect/Schema";
+import { Sha256 } from "../../cluster/agent-token/events.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { listOf, text } from "../../kernel/fields.ts";
+import { Level, levelsMax } from "./levels.ts";
+
+export const Because = text(500).check(Schema.isPattern(/\S/, { expected: "a reason" }));
+/** Null: the defaults. Empty: only an operator's statement. */
+export const Levels = Schema.NullOr(listOf(Level, levelsMax));
+
+export const Fencing = Schema.Struct({
+  levels: Levels,
+  /** Of the agent for which the levels were declared; null for a member without one. */
+  key: Schema.NullOr(Sha256),
+  lock: Schema.NullOr(Schema.Struct({ by: Schema.String, because: Because })),
+});
+export type Fencing = typeof Fencing.Type;
+
+export const FencingSet = defineEvent({ type: "FencingSet", v: 1, level: 3, fields: { fencing: Fencing } });
+export const FencingRemoved = defineEvent({ type: "FencingRemoved", v: 1, level: 3, fields: {} });
+
+export const fencingEvents = [FencingSet, FencingRemoved];
+export type FencingEvent = EventOf<(typeof fencingEvents)[number]>;

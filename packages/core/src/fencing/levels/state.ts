@@ -1,0 +1,75 @@
+/** How a node is fenced: what an operator has declared, or the defaults. */
+import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
+import { agents, isJudged, isMemberName, standingOf } from "../../cluster/agent/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { instances } from "../../cluster/cloud-instance/state.ts";
+import { parseAddress } from "../../kernel/address.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import type { Fencing, FencingEvent } from "./events.ts";
+import { addressesOf, type Level } from "./levels.ts";
+
+export const fencings: Table<Fencing, "secret" | "switch"> = {
+  name: "fencing",
+  indexes: {
+    secret: ({ levels }) => [...new Set(JSON.stringify(levels).match(/(?<=\$\{secrets:)[^@#}]+/g))],
+    switch: ({ levels }) => [...new Set(levels?.flatMap(addressesOf))],
+  },
+};
+
+export const evolveFencing = (_row: Fencing | undefined, event: FencingEvent): Fencing | undefined =>
+  event.type === "FencingSet" ? event.fencing : undefined;
+
+export const isNode = (world: World, node: string): boolean =>
+  world.get(agents, node) !== undefined || world.get(members, node) !== undefined;
+
+/** A machine has switches before it has a node. Its table is given by name, because that noun builds on this one. */
+export const isSwitchable = (world: World, name: string): boolean =>
+  isNode(world, name) || world.get("machine", name) !== undefined;
+
+type MachineOfNode = { readonly assignment: { readonly node: string } | null; readonly agentKey: string | null };
+
+/** The node that runs on the machine, under another name. */
+export function nodeOfMachine(world: World, machine: string): string | undefined {
+  const { assignment, agentKey = null } = world.get<MachineOfNode>("machine", machine)?.row ?? {};
+  const node = assignment?.node ?? machine;
+  return node !== machine && agentKey !== null && agentKey === keyOf(world, node) ? node : undefined;
+}
+
+export const machineOfNode = (world: World, node: string): string | undefined =>
+  world.count("machine") === 0
+    ? undefined
+    : world.by("machine", "node", node).find(({ id }) => nodeOfMachine(world, id) === node)?.id;
+
+export const keyOf = (world: World, node: string): string | null => world.get(agents, node)?.row.key ?? null;
+
+/** Its own, or else its machine's. Null also when they were declared for another box of this name. */
+export function declaredLevels(world: World, node: string): readonly Level[] | null {
+  const row = world.get(fencings, node)?.row;
+  if (row?.key === keyOf(world, node) && row.levels !== null) return row.levels;
+  const machine = machineOfNode(world, node);
+  const ofMachine = machine === undefined ? undefined : world.get(fencings, machine)?.row;
+  return ofMachine?.key === null ? ofMachine.levels : null;
+}
+
+export const levelsOf = (world: World, node: string): readonly Level[] =>
+  declaredLevels(world, node) ?? defaultLevels(world, node);
+
+function defaultLevels(world: World, node: string): readonly Level[] {
+  const levels: Level[] = isProvided(world, node) ? [{ type: "provider" }] : [];
+  if (world.get(agents, node)?.row.report?.state.watchdog?.virtual === false) levels.push({ type: "lease", by: "watchdog" });
+  return levels;
+}
+
+/** Whether the cluster's provider can switch off the box that does the node's work. The local switch checks the agent's key itself. */
+export function isProvided(world: World, node: string): boolean {
+  const [member, agent, machine] = [world.get(members, node)?.row, world.get(agents, node)?.row, world.get(instances, node)?.row];
+  if (theCluster(world)?.row.provider === "local")
+    return member !== undefined || (agent !== undefined && isJudged(agent) && (agent.managed || isMemberName(node)));
+  if (machine === undefined || machine.id === null) return false;
+  if (machine.agent !== undefined) return agent?.token === tokenIdOf(machine.agent.hash);
+  if (member === undefined) return false;
+  // An operator can join any box under a member's name.
+  const mayWork = agent !== undefined && (standingOf(agent) === "active" || world.countBy("placement", "node", node) > 0);
+  return !mayWork || agent.address === parseAddress(machine.address ?? member.address ?? "")?.host;
+}

@@ -1,0 +1,49 @@
+import * as Schema from "effect/Schema";
+import { Evidence } from "../fence/events.ts";
+import { LevelType } from "../levels/levels.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, matching } from "../../kernel/fields.ts";
+import { imageUrl } from "./image-url.ts";
+
+const first = { v: 1, level: 3 } as const;
+
+export const Action = Schema.Literals(["on", "off", "reset"]);
+export type Action = typeof Action.Type;
+export const reading = { level: LevelType, evidence: Evidence };
+
+/** `incarnation`: of the agent; null for a member without one. */
+export const PowerRequested = defineEvent({
+  ...first,
+  type: "PowerRequested",
+  fields: { action: Action, incarnation: Schema.NullOr(Index) },
+});
+/** The BMC fetches `image` itself. `eject` only empties its drives. */
+export const BootOrder = Schema.Union([
+  Schema.Struct({ from: Schema.Literals(["pxe", "cdrom", "usb"]) }),
+  Schema.Struct({
+    from: Schema.Literal("image"),
+    image: matching(imageUrl.pattern, imageUrl.expected),
+  }),
+  Schema.Struct({ from: Schema.Literal("eject") }),
+]);
+export type BootOrder = typeof BootOrder.Type;
+
+/** It follows `PowerRequested` in the same entry: a reset becomes a boot from that device, and `on` an ejection. */
+export const PowerBootChosen = defineEvent({ type: "PowerBootChosen", v: 1, level: 5, fields: { boot: BootOrder } });
+/** Committed before the order goes out, with what the switch read until then. */
+export const PowerOrdered = defineEvent({ ...first, type: "PowerOrdered", fields: reading });
+export const PowerObserved = defineEvent({ ...first, type: "PowerObserved", fields: reading });
+export const PowerFailed = defineEvent({ ...first, type: "PowerFailed", fields: { evidence: Evidence } });
+export const PowerSettled = defineEvent({ ...first, type: "PowerSettled", fields: {} });
+export const PowerForgotten = defineEvent({ ...first, type: "PowerForgotten", fields: {} });
+
+export const powerEvents = [
+  PowerRequested,
+  PowerBootChosen,
+  PowerOrdered,
+  PowerObserved,
+  PowerFailed,
+  PowerSettled,
+  PowerForgotten,
+];
+export type PowerEvent = EventOf<(typeof powerEvents)[number]>;

@@ -1,0 +1,75 @@
+/** The newest request to switch a node. */
+import type { Level, PowerLevel } from "../levels/levels.ts";
+import { levelsOf } from "../levels/state.ts";
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import type { Action, BootOrder, PowerEvent } from "./events.ts";
+
+export const powerStates = ["requested", "ordered", "done", "failed"] as const;
+
+export interface PowerRow {
+  readonly action: Action;
+  readonly boot?: BootOrder;
+  readonly state: (typeof powerStates)[number];
+  readonly since: number;
+  readonly requested: { readonly index: number; readonly at: number; readonly by: string };
+  readonly incarnation: number | null;
+  readonly level: Level["type"] | null;
+  readonly evidence: string;
+  /** An order may have gone out, and the node's contact does not show its end yet. */
+  readonly settling: boolean;
+}
+
+const keptMs = 86_400_000;
+
+export const isPending = ({ state }: PowerRow): boolean => state === "requested" || state === "ordered";
+
+export const powers: Table<PowerRow, "is" | "down" | "booting"> = {
+  name: "power",
+  indexes: {
+    is: (row) => (isPending(row) ? ["pending"] : row.settling ? ["settling"] : []),
+    down: (row, id) => ((isPending(row) || row.settling) && row.action !== "on" ? [id] : []),
+    booting: (row, id) => ((isPending(row) || row.settling) && row.action !== "off" ? [id] : []),
+  },
+  due: (row) => (isPending(row) ? null : row.since + keptMs),
+};
+
+export const switchesOf = (world: World, node: string): readonly PowerLevel[] =>
+  levelsOf(world, node).filter((level) => level.type !== "lease");
+
+export function evolvePower(
+  row: PowerRow | undefined,
+  event: PowerEvent,
+  { index, at, actor }: EventContext,
+): PowerRow | undefined {
+  if (event.type === "PowerRequested") {
+    const { action, incarnation } = event;
+    return {
+      action,
+      state: "requested",
+      since: at,
+      requested: { index, at, by: actor.name },
+      incarnation,
+      level: null,
+      evidence: "",
+      settling: row?.settling ?? false,
+    };
+  }
+  if (row === undefined) throw new Error(`${event.type} of power ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "PowerBootChosen":
+      return { ...row, boot: event.boot };
+    case "PowerOrdered":
+      return { ...row, state: "ordered", settling: true, since: at, level: event.level, evidence: event.evidence };
+    case "PowerObserved":
+      return { ...row, state: "done", since: at, level: event.level, evidence: event.evidence };
+    case "PowerFailed":
+      return { ...row, state: "failed", since: at, evidence: event.evidence };
+    case "PowerSettled":
+      return { ...row, settling: false };
+    case "PowerForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("power", event);
+  }
+}

@@ -1,0 +1,46 @@
+/** Where browsers reach a member, and how they sign in (docs/internals/dashboard.md). The page imports this: it needs no Schema. */
+import { addressText, isLoopback, parseAddress } from "../../kernel/address.ts";
+
+/** Always below 20000: from there on lie the ports of instances, of local members, and those that the system hands out. */
+export function dashboardPortOf(memberPort: number): number {
+  if (memberPort < 11_000) return memberPort + 9_000;
+  return memberPort < 20_000 ? memberPort - 9_000 : 11_000 + ((memberPort - 20_000) % 9_000);
+}
+
+/** Plain HTTP on loopback, TLS elsewhere. Null for what is no address. */
+export function dashboardOriginOf(memberAddress: string): string | null {
+  const place = parseAddress(memberAddress);
+  if (place === null) return null;
+  const host = place.host.toLowerCase();
+  return `${isLoopback(host) ? "http" : "https"}://${addressText({ host, port: dashboardPortOf(place.port) })}`;
+}
+
+/** Browsers send a fragment to no server. */
+export const linkOf = (origin: string, code: string): string => `${origin}/#code=${code}`;
+
+/** POST `{code}` signs in, GET tells the session, DELETE signs out. */
+export const sessionPath = "/session";
+
+/** A websocket offers this and `bearer.TOKEN` as its subprotocols, in this order. */
+export const socketProtocol = "aether";
+
+export interface SessionAnswer {
+  readonly name: string;
+  readonly role: "operator" | "viewer";
+  /** Unix milliseconds. */
+  readonly expires: number;
+  readonly cluster: string;
+  /** Where else the token holds. Empty behind a forwarding command, which finds a member by itself. */
+  readonly origins: readonly string[];
+}
+
+/** `token` goes into `Authorization: Bearer`. */
+export interface SignInAnswer extends SessionAnswer {
+  readonly token: string;
+}
+
+/** How long a link can be used. */
+export const linkMs = 600_000;
+/** How long a session lasts. */
+export const ttlMsDefault = 12 * 3_600_000;
+export const ttlMsMax = 7 * 86_400_000;

@@ -1,0 +1,103 @@
+/** The rules of the provider and of logins. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Decision } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal, loginActorRefusal } from "../operator/decide.ts";
+import { loginName } from "../operator/person.ts";
+import { revokeTokensOf } from "../operator/tokens.ts";
+import { EndLogins, ForgetLogins, RecordLogin, RemoveOidcProvider, SetOidcProvider } from "./commands.ts";
+import { LoggedIn, LoginsEnded, LoginsForgotten, OidcProviderRemoved, OidcProviderSet } from "./events.ts";
+import { isSameGrant } from "./grants.ts";
+import { providerOf, type Grant, type OidcProvider } from "./provider.ts";
+import { loginKeptMs, logins } from "./state.ts";
+
+/** Ending all their logins must fit into one entry. */
+export const accountsMax = 5_000;
+
+export const oidcRules = [
+  SetOidcProvider.decidedBy((world, { id, provider }, context) => {
+    const refused = actorRefusal(world, context) ?? loginActorRefusal(context, "change the provider");
+    if (refused !== null) return refused;
+    if (provider.clientSecret !== undefined && (theCluster(world)?.row.featureLevel ?? 1) < 6)
+      return reject("feature_level", "a client secret needs feature level 6", "see: aether cluster upgrade --help");
+    const missing = provider.grants.find(
+      ({ tenant }) => tenant !== undefined && world.get("tenant", tenant) === undefined,
+    )?.tenant;
+    if (missing !== undefined)
+      return reject("not_found", `there is no tenant ${missing}`, `to create it: aether tenant set ${missing}`);
+    const before = providerOf(world);
+    if (isSameJson(before, provider)) return { events: [], answer: { ended: 0 } };
+    const { events, ended } = endUnless(world, context.at, (grant) => before !== undefined && allows(provider, before, grant));
+    return { events: [OidcProviderSet.of(id, { provider }), ...events], answer: { ended } };
+  }),
+  RemoveOidcProvider.decidedBy((world, { id }, context) => {
+    const refused = actorRefusal(world, context) ?? loginActorRefusal(context, "change the provider");
+    if (refused !== null) return refused;
+    if (providerOf(world) === undefined) return noProvider;
+    const { events, ended } = endUnless(world, context.at, () => false);
+    return { events: [OidcProviderRemoved.of(id, {}), ...events], answer: { ended } };
+  }),
+];
+
+export const noProvider = reject(
+  "not_found",
+  "this cluster has no OIDC provider",
+  "an operator sets one: aether oidc set --help",
+);
+
+const allows = (provider: OidcProvider, from: Pick<OidcProvider, "issuer" | "clientId">, grant: Grant): boolean =>
+  provider.issuer === from.issuer &&
+  provider.clientId === from.clientId &&
+  provider.grants.some((one) => isSameGrant(one, grant));
+
+function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
+  const events = [...world.all(logins)]
+    .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    .flatMap(({ id, row }) => {
+      const issues = row.sessions.filter((session) => at < session.until && !stays(session)).map(({ issue }) => issue);
+      return issues.length === 0 ? [] : [LoginsEnded.of(id, { issues, reason: "its grant was removed" })];
+    });
+  const leaving = events.flatMap(({ id }) => {
+    const sessions = world.get(logins, id)?.row.sessions ?? [];
+    return sessions.some((session) => session.role === "operator" && stays(session)) ? [] : sessions.map(({ name }) => name);
+  });
+  return {
+    events: [...events, ...revokeTokensOf(world, leaving, at).events],
+    ended: events.reduce((sum, { issues }) => sum + issues.length, 0),
+  };
+}
+
+export const loginRules = [
+  RecordLogin.decidedBy((world, command, { at }): Decision => {
+    const { id, subject, account, grant, from } = command;
+    const [provider, row] = [providerOf(world), world.get(logins, id)?.row];
+    if (provider === undefined || !allows(provider, command, grant))
+      return reject("conflict", "the provider's settings changed during the login", "run aether login again");
+    if (row !== undefined && row.subject !== subject)
+      return reject("conflict", `another account has the login id ${id}`, "ask an operator for an access file");
+    if (row === undefined && world.count(logins) >= accountsMax)
+      return reject("too_many", `${accountsMax} accounts have logged in within a day`, "ask an operator for an access file");
+    // Certificates state whole seconds.
+    const until = Math.floor((at + provider.lifetimeMs) / 1_000) * 1_000;
+    const terms = { name: loginName(account, id, grant.tenant), issue: (row?.issue ?? 0) + 1, until };
+    return { events: [LoggedIn.of(id, { account, ...terms, ...grant, subject, from })], answer: { ...terms, role: grant.role } };
+  }),
+  EndLogins.decidedBy((world, { id, issue, reason = "" }, context) => {
+    const row = world.get(logins, id)?.row;
+    if (row === undefined) return reject("not_found", `there is no login ${id}`, "aether operator list shows who is logged in");
+    const issues = row.sessions.map((one) => one.issue).filter((one) => (issue ?? one) === one);
+    const ended = issues.length === 0 ? [] : [LoginsEnded.of(id, { issues, reason })];
+    // A logout names its certificate, and revokes nothing else.
+    const { events, answer } = revokeTokensOf(
+      world,
+      issue === undefined ? [loginName(row.account, id), ...row.sessions.map(({ name }) => name)] : [],
+      context.at,
+    );
+    return actorRefusal(world, context) ?? { events: [...ended, ...events], ...(events.length > 0 && { answer }) };
+  }),
+  ForgetLogins.decidedBy((world, { id }, { at }) => {
+    const row = world.get(logins, id)?.row;
+    return { events: row !== undefined && at >= row.until + loginKeptMs ? [LoginsForgotten.of(id, {})] : [] };
+  }),
+];

@@ -1,0 +1,41 @@
+/** What happens to the provider, and to the logins of one account. Times are Unix milliseconds. */
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
+import { PersonRole, RevocationReason } from "../operator/events.ts";
+import { GrantTenant, Line, OidcProvider } from "./provider.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+/** Of one account at a time. A further login ends the oldest. */
+export const sessionsMax = 10;
+
+export const OidcProviderSet = defineEvent({ ...first, type: "OidcProviderSet", fields: { provider: OidcProvider } });
+export const OidcProviderRemoved = defineEvent({ ...first, type: "OidcProviderRemoved", fields: {} });
+export const oidcEvents = [OidcProviderSet, OidcProviderRemoved];
+
+/** `account`: the provider's name for the person. `name`: that in the certificate. `from`: the IP address that asked. */
+export const LoggedIn = defineEvent({
+  ...first,
+  type: "LoggedIn",
+  fields: {
+    account: Line,
+    name: text(64),
+    role: PersonRole,
+    tenant: Schema.optionalKey(GrantTenant),
+    group: Line,
+    until: Timestamp,
+    issue: Index,
+    subject: Line,
+    from: text(64),
+  },
+});
+export const LoginsEnded = defineEvent({
+  ...first,
+  type: "LoginsEnded",
+  fields: { issues: listOf(Index, sessionsMax), reason: RevocationReason },
+});
+export const LoginsForgotten = defineEvent({ ...first, type: "LoginsForgotten", fields: {} });
+
+export const loginEvents = [LoggedIn, LoginsEnded, LoginsForgotten];
+export type LoginEvent = EventOf<(typeof loginEvents)[number]>;

@@ -1,0 +1,27 @@
+/** From a person's groups to one role. */
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Wish } from "./protocol.ts";
+import type { Grant } from "./provider.ts";
+
+const groupsShownMax = 30;
+
+export const isSameGrant = (a: Grant, b: Grant): boolean => a.group === b.group && a.role === b.role && a.tenant === b.tenant;
+
+/** "operator", or "operator@shop". */
+export const roleText = ({ role, tenant }: Omit<Grant, "group">): string => (tenant === undefined ? role : `${role}@${tenant}`);
+
+/** The first grant for one of the groups that fits the wish. Groups are compared exactly. */
+export function chooseGrant(grants: readonly Grant[], account: string, groups: readonly string[], wish: Wish): Grant | Rejection {
+  const own = new Set(groups);
+  const held = grants.filter(({ group }) => own.has(group));
+  const chosen = held.find(({ role, tenant }) => (wish.role ?? role) === role && (wish.tenant ?? tenant) === tenant);
+  if (chosen !== undefined) return chosen;
+  if (held.length > 0) {
+    const message = `${account} may log in only as ${[...new Set(held.map(roleText))].join(" or ")}`;
+    return reject("forbidden", message, "choose one of them with --role and --tenant");
+  }
+  const shown = groups.slice(0, groupsShownMax).map((group) => JSON.stringify(group.slice(0, 255)));
+  const more = groups.length > shown.length ? ` and ${groups.length - shown.length} more` : "";
+  const message = `no group of ${account} has a role in this cluster; groups seen: ${shown.join(", ") || "none"}${more}`;
+  return reject("forbidden", message, "ask an operator; aether oidc show lists the groups that have one");
+}

@@ -1,0 +1,48 @@
+/** The logins of one account at the provider. The id is the start of a hash of issuer and subject. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table } from "../../kernel/world.ts";
+import { sessionsMax, type LoginEvent } from "./events.ts";
+import type { Grant } from "./provider.ts";
+
+/** One certificate, with the grant that it came from. */
+export interface Session extends Grant {
+  readonly name: string;
+  readonly issue: number;
+  readonly since: number;
+  readonly until: number;
+  readonly from: string;
+}
+
+export interface LoginRow {
+  readonly subject: string;
+  readonly account: string;
+  /** Counts the logins. */
+  readonly issue: number;
+  /** When the last of all its certificates expires, ended ones included. */
+  readonly until: number;
+  /** Oldest first. An ended one is removed at once, an expired one with the next login. */
+  readonly sessions: readonly Session[];
+}
+
+/** The count starts again after it, so it must outlast every certificate, also by a clock that is behind. */
+export const loginKeptMs = 86_400_000;
+
+export const logins: Table<LoginRow> = { name: "login", due: (row) => row.until + loginKeptMs };
+
+export function evolveLogin(row: LoginRow | undefined, event: LoginEvent, { at }: EventContext): LoginRow | undefined {
+  switch (event.type) {
+    case "LoggedIn": {
+      const { subject, account, name, role, tenant, group, issue, until, from } = event;
+      const session = { name, role, ...(tenant === undefined ? {} : { tenant }), group, issue, since: at, until, from };
+      const sessions = [...(row?.sessions ?? []).filter((one) => at < one.until), session].slice(-sessionsMax);
+      return { subject, account, issue, until: Math.max(until, row?.until ?? 0), sessions };
+    }
+    case "LoginsEnded":
+      if (row === undefined) throw new Error(`login ${event.id} does not exist`);
+      return { ...row, sessions: row.sessions.filter(({ issue }) => !event.issues.includes(issue)) };
+    case "LoginsForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("login", event);
+  }
+}

@@ -1,0 +1,105 @@
+/** The rules of access. Nobody revokes their own, and a revoked operator revokes nobody: so one operator is always left. */
+import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import * as commands from "./commands.ts";
+import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
+import { addLine, dayMs, loginIdOf, personDays } from "./person.ts";
+import { operators } from "./state.ts";
+import { revokeTokensOf } from "./tokens.ts";
+import { accessRefusal, allOperators, operatorOf } from "./view.ts";
+
+/** Revoked names count: their rows are what refuses them. */
+export const operatorsMax = 2_000;
+
+/** Answers with the `issue` that the certificate is to carry. */
+export function decideAdd(world: World, { id, role, days }: typeof commands.AddOperator.Type, context: DecideContext): Decision {
+  const refused =
+    actorRefusal(world, context) ??
+    loginActorRefusal(context, "issue access files") ??
+    tenantRefusal(world, id) ??
+    limitRefusal(world, id);
+  if (refused !== null) return refused;
+  if (id === context.actor.name)
+    return reject("conflict", `${id} is your own name`, "for another computer of yours: aether context export");
+  const row = operatorOf(world, id);
+  if (row !== undefined && row.revoked === null && context.at < row.until) {
+    return reject("conflict", `${id} has access already, as ${row.role}`, `to replace it, first: aether operator revoke ${id}`);
+  }
+  const issue = (row?.issue ?? 0) + 1;
+  const until = context.at + (days ?? personDays) * dayMs;
+  return { events: [OperatorAdded.of(id, { role, issue, until, renews: days === undefined })], answer: { issue } };
+}
+
+export function decideRecord(
+  world: World,
+  { id, role, issue, until }: typeof commands.RecordCertificate.Type,
+  context: DecideContext,
+): Decision {
+  const forbidden = loginActorRefusal(context, "record certificates");
+  if (forbidden !== null) return forbidden;
+  const row = operatorOf(world, id);
+  const refused = accessRefusal(id, issue, row, context.at) ?? tenantRefusal(world, id);
+  if (refused !== null) return { ...refused, reason: "conflict" };
+  if (issue !== (row?.issue ?? 0) || role !== (row?.role ?? role))
+    return reject("conflict", `no certificate number ${issue} was issued to ${role} ${id}`, "see aether operator list");
+  if (row?.renews === false) {
+    const hint = `an operator can replace it: aether operator revoke ${id}, then ${addLine(id, role)}`;
+    return reject("conflict", `the certificate of ${id} was issued for a fixed time`, hint);
+  }
+  if (row !== undefined && until <= row.until) return { events: [] };
+  return limitRefusal(world, id) ?? { events: [CertificateRecorded.of(id, { role, issue, until })] };
+}
+
+export function decideRevoke(
+  world: World,
+  { id, reason = "" }: typeof commands.RevokeOperator.Type,
+  context: DecideContext,
+): Decision {
+  if (id === context.actor.name)
+    return reject("conflict", `you are ${id}, and cannot revoke your own access`, "ask another operator to do it");
+  const row = operatorOf(world, id);
+  if (row === undefined) return reject("not_found", `there is no operator ${id}`, "aether operator list shows the names");
+  if (loginIdOf(context.actor.name) !== undefined && isLastOperator(world, id, context.at))
+    return reject("conflict", `${id} is the last operator who needs no login`, `${id} can add another: aether operator add NAME`);
+  const { events, answer } = revokeTokensOf(world, [id], context.at);
+  const revoked = row.revoked === null ? [OperatorRevoked.of(id, { reason })] : [];
+  return actorRefusal(world, context) ?? { events: [...revoked, ...events], ...(events.length > 0 && { answer }) };
+}
+
+function isLastOperator(world: World, name: string, at: number): boolean {
+  const left = allOperators(world).filter(
+    ({ id, row }) => row.role === "operator" && row.revoked === null && at < row.until && tenantOf({ name: id }) === undefined,
+  );
+  return left.length === 1 && left[0]?.id === name;
+}
+
+/** For what would let somebody who came by `aether login` keep access after it. */
+export function loginActorRefusal({ actor }: DecideContext, act: string): Rejection | null {
+  if (loginIdOf(actor.name) === undefined) return null;
+  return reject("forbidden", `${actor.name} came by aether login, and may not ${act}`, "ask an operator who has an access file");
+}
+
+/** Members refuse a person once they have applied the revocation; the leader decides ahead of that. */
+export function actorRefusal(world: World, { actor, at }: DecideContext): Rejection | null {
+  const row = operatorOf(world, actor.name);
+  return row === undefined || row.revoked === null ? null : accessRefusal(actor.name, row.issue, row, at);
+}
+
+/** Tenants exist from feature level 3 on, so no earlier release meets such a name. Their folder imports this one. */
+function tenantRefusal(world: World, name: string): Rejection | null {
+  const tenant = tenantOf({ name });
+  if (tenant === undefined || world.get("tenant", tenant) !== undefined) return null;
+  return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
+}
+
+function limitRefusal(world: World, id: string): Rejection | null {
+  if (world.count(operators) < operatorsMax || world.get(operators, id) !== undefined) return null;
+  return reject("too_many", `${operatorsMax} names are on record`, "use a revoked or expired name again: aether operator list");
+}
+
+export const operatorRules = [
+  commands.AddOperator.decidedBy(decideAdd),
+  commands.RecordCertificate.decidedBy(decideRecord),
+  commands.RevokeOperator.decidedBy(decideRevoke),
+];

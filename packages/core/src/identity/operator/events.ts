@@ -1,0 +1,27 @@
+/** What happens to the people who may use a cluster. `until` is in Unix milliseconds. */
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, Index, text, Timestamp } from "../../kernel/fields.ts";
+import { daysMax, personRoles } from "./person.ts";
+
+export const PersonRole = Schema.Literals(personRoles).annotate({ expected: personRoles.join(" or ") });
+export const Days = between(1, daysMax);
+export const RevocationReason = text(512);
+/** A certificate can state no later time than a timestamp can (RFC 5280, 4.1.2.5). */
+export const certificateFields = { role: PersonRole, issue: Index, until: Timestamp };
+
+/** A certificate is issued under this name, and replaces all earlier ones. */
+export const OperatorAdded = defineEvent({
+  type: "OperatorAdded",
+  v: 1,
+  level: 2,
+  fields: { ...certificateFields, renews: Schema.Boolean },
+});
+
+/** A certificate that was renewed, or signed outside of the cluster, as those of bootstrap are. */
+export const CertificateRecorded = defineEvent({ type: "CertificateRecorded", v: 1, level: 2, fields: certificateFields });
+
+export const OperatorRevoked = defineEvent({ type: "OperatorRevoked", v: 1, level: 2, fields: { reason: RevocationReason } });
+
+export const operatorEvents = [OperatorAdded, CertificateRecorded, OperatorRevoked];
+export type OperatorEvent = EventOf<(typeof operatorEvents)[number]>;

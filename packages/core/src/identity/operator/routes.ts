@@ -1,0 +1,75 @@
+/** The routes of people and their certificates. */
+import * as Schema from "effect/Schema";
+import { Index, PersonName, text } from "../../kernel/fields.ts";
+import { consistency, writeHeaders, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { RevokeOperator } from "./commands.ts";
+import { certificateFields, Days, PersonRole, RevocationReason } from "./events.ts";
+import { allOperators } from "./view.ts";
+
+export const OperatorAnswer = Schema.Struct({
+  name: Schema.String,
+  ...certificateFields,
+  renews: Schema.Boolean,
+  addedBy: Schema.NullOr(Schema.String),
+  revoked: Schema.NullOr(Schema.Struct({ by: Schema.String, at: Index, reason: Schema.String })),
+}).annotate({ identifier: "Operator" });
+
+export const OperatorsAnswer = Schema.Struct({ index: Index, operators: Schema.Array(OperatorAnswer) }).annotate({
+  identifier: "Operators",
+});
+
+export const AddOperatorRequest = Schema.Struct({
+  name: PersonName,
+  role: PersonRole,
+  days: Schema.optionalKey(Days),
+  publicKey: text(1024),
+}).annotate({ identifier: "AddOperatorRequest" });
+
+/** `certificate` is PEM. */
+export const CertificateAnswer = Schema.Struct({ index: Index, certificate: Schema.String }).annotate({
+  identifier: "Certificate",
+});
+
+export const operatorRoutes = routeGroup("operators", "Who may use the cluster.", {
+  list: route({
+    method: "GET",
+    path: "/v1/operators",
+    roles: readers,
+    summary: "The people on record, also revoked ones",
+    query: consistency,
+    success: OperatorsAnswer,
+    read: (world, { index }) => ({ index, operators: allOperators(world).map(({ id, row }) => ({ name: id, ...row })) }),
+  }),
+  add: route({
+    method: "POST",
+    path: "/v1/operators",
+    roles: ["operator"],
+    summary: "Issue a certificate to a person",
+    description: "`publicKey` is a P-256 key in PEM. With `days` the certificate cannot be renewed.",
+    headers: writeHeaders,
+    payload: AddOperatorRequest,
+    success: CertificateAnswer,
+  }),
+  revoke: route({
+    method: "POST",
+    path: "/v1/operators/{name}/revoke",
+    roles: ["operator"],
+    summary: "Revoke a person's certificate",
+    description:
+      "Each member closes their connections when it applies the entry. `answer` names the agent and image tokens that end with it.",
+    params: { name: PersonName },
+    payload: Schema.Struct({ reason: Schema.optionalKey(RevocationReason) }),
+    success: Written,
+    command: (_world, { params, payload }) => RevokeOperator.unparsed(params.name, payload),
+  }),
+  renew: route({
+    method: "POST",
+    path: "/v1/certificate/renew",
+    roles: ["operator", "viewer"],
+    tenants: "own",
+    summary: "Renew the caller's certificate",
+    description: "For the same key. Before the last third of its life the answer is the same certificate.",
+    success: CertificateAnswer,
+  }),
+});

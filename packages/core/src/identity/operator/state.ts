@@ -1,0 +1,37 @@
+/** A person or program with a certificate of role operator or viewer. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table } from "../../kernel/world.ts";
+import type { OperatorEvent } from "./events.ts";
+import type { PersonRole } from "./person.ts";
+
+export interface OperatorRow {
+  readonly role: PersonRole;
+  /** Counts the times that this name was added; 0 for a certificate of bootstrap. */
+  readonly issue: number;
+  /** When the newest certificate ends, Unix milliseconds. */
+  readonly until: number;
+  readonly renews: boolean;
+  /** Null for a certificate of bootstrap. */
+  readonly addedBy: string | null;
+  readonly revoked: { readonly by: string; readonly at: number; readonly reason: string } | null;
+}
+
+export const operators: Table<OperatorRow> = { name: "operator", indexes: { tenant: (_row, id) => id.split("@").slice(1) } };
+
+export function evolveOperator(row: OperatorRow | undefined, event: OperatorEvent, { actor, at }: EventContext): OperatorRow {
+  switch (event.type) {
+    case "OperatorAdded": {
+      const { role, issue, until, renews } = event;
+      return { role, issue, until, renews, addedBy: actor.name, revoked: null };
+    }
+    case "CertificateRecorded": {
+      const { role, issue, until } = event;
+      return { role, issue, until, renews: true, addedBy: row?.issue === issue ? row.addedBy : null, revoked: null };
+    }
+    case "OperatorRevoked":
+      if (row === undefined) throw new Error(`operator ${event.id} does not exist`);
+      return { ...row, revoked: { by: actor.name, at, reason: event.reason } };
+    default:
+      throw foreignEvent("operator", event);
+  }
+}

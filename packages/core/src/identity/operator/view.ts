@@ -1,0 +1,38 @@
+/** Who has access. A recovered cluster has another id and refuses all earlier certificates, so rows from before a recovery do not count. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { addLine } from "./person.ts";
+import { operators, type OperatorRow } from "./state.ts";
+
+/** The last index before the newest recovery. */
+export const recoveredAt = (world: World): number =>
+  Math.max(0, ...(theCluster(world)?.row.recoveries ?? []).map(({ upTo }) => upTo));
+
+export function operatorOf(world: World, name: string): OperatorRow | undefined {
+  const stored = world.get(operators, name);
+  return stored !== undefined && stored.index > recoveredAt(world) ? stored.row : undefined;
+}
+
+/** By name. */
+export function allOperators(world: World): readonly Stored<OperatorRow>[] {
+  const since = recoveredAt(world);
+  return [...world.all(operators)].filter(({ index }) => index > since).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/**
+ * Why the certificate of this name and issue is refused at `now`, or null. One that is newer than the row is accepted: the CA signed it
+ * after an entry that has not been applied here yet.
+ */
+export function accessRefusal(name: string, issue: number, row: OperatorRow | undefined, now: number): Rejection | null {
+  if (row === undefined || issue > row.issue) return null;
+  const refuse = (what: string, hint: string) => reject("unauthenticated", `the certificate of ${name} ${what}`, hint);
+  const ask = `ask an operator for a new access file: ${addLine(name, row.role)}`;
+  if (row.revoked !== null) return refuse(`was revoked by ${row.revoked.by}`, ask);
+  if (issue < row.issue) return refuse("was replaced by a newer one", "import the newer access file: aether context import FILE");
+  return !row.renews && now >= row.until ? refuse("has expired", ask) : null;
+}
+
+/** The names of a tenant's people that are not revoked. */
+export const peopleOf = (world: World, tenant: string): readonly string[] =>
+  world.by(operators, "tenant", tenant).flatMap(({ id }) => (operatorOf(world, id)?.revoked === null ? id : []));

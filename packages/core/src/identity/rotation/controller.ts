@@ -1,0 +1,23 @@
+/** Ends the overlap when its time is over, and advances a rotation that nobody holds up. */
+import { agents } from "../../cluster/agent/state.ts";
+import { disruptions } from "../../cluster/disruption/state.ts";
+import type { Controller } from "../../kernel/controller.ts";
+import { members } from "../../cluster/member/state.ts";
+import { operators } from "../operator/state.ts";
+import { secrets } from "../../workloads/secret/state.ts";
+import { AdvanceRotation, EndRotationOverlap } from "./commands.ts";
+import { awaitsBudget, isHeld } from "./holders.ts";
+import { overlapUntil, rotationId, rotationReceipts, rotations, runningRotation } from "./state.ts";
+
+export const rotationController: Controller = {
+  name: "rotation",
+  watches: [rotations.name, rotationReceipts.name, members.name, agents.name, operators.name, secrets.name, disruptions.name],
+  reconcile: (world, _wakeup, now) => {
+    const row = runningRotation(world);
+    if (row === undefined) return [];
+    if (now >= (overlapUntil(row) ?? Infinity)) return [EndRotationOverlap.of(rotationId, {})];
+    return isHeld(world, row, now) || awaitsBudget(world, row)
+      ? []
+      : [AdvanceRotation.of(rotationId, { number: row.number, from: row.phase })];
+  },
+};

@@ -1,0 +1,106 @@
+/** The newest rotation of the cluster secret, and each holder's receipt. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { recoveredAt } from "../operator/view.ts";
+import type { Ca, RotationEvent, RotationReceiptRecorded } from "./events.ts";
+import { duties, isRunning, rotationTransitions, type Phase } from "./transitions.ts";
+
+export type CaRecord = typeof Ca.Type;
+
+export interface RotationRow {
+  /** Counts rotations, from 1. */
+  readonly number: number;
+  readonly phase: Phase;
+  /** When the phase began. */
+  readonly since: number;
+  /** Who started it, or ended its overlap. That person is never left behind. */
+  readonly by: string;
+  readonly previous: CaRecord;
+  readonly previousKeyId: string;
+  readonly next: CaRecord;
+  readonly overlapMs: number;
+  readonly overlapEnded: boolean;
+  readonly leftBehind: { readonly count: number; readonly ids: readonly string[] };
+  /** Retired CAs, oldest first, each with the index of the entry that completed its retirement. */
+  readonly retired: readonly (CaRecord & { readonly upTo: number })[];
+}
+
+export const rotationId = "current";
+export const retiredMax = 100;
+
+/** When the overlap ends by itself; null before and after it. */
+export const overlapUntil = (row: RotationRow): number | null =>
+  row.phase === "reissuing" && !row.overlapEnded ? row.since + row.overlapMs : null;
+
+/** Whether a member that has only the CA `pin` cannot go on. Until members switch, `--resume` can give the new secret to one of the old CA. */
+export const isBeyondReach = (row: RotationRow, pin: string): boolean =>
+  isRunning(row.phase) && pin !== row.next.pin && (pin !== row.previous.pin || duties[row.phase].shows === "next");
+
+export const rotations: Table<RotationRow> = { name: "rotation", due: overlapUntil };
+
+export const lastRotation = (world: World): RotationRow | undefined => world.get(rotations, rotationId)?.row;
+
+export function runningRotation(world: World): RotationRow | undefined {
+  const row = lastRotation(world);
+  return row !== undefined && isRunning(row.phase) ? row : undefined;
+}
+
+/** Throws on an event that the transition table does not allow: decide must not have made it. */
+export function evolveRotation(row: RotationRow | undefined, event: RotationEvent, context: EventContext): RotationRow {
+  const { actor, at, index } = context;
+  if (event.type === "RotationStarted") {
+    if (row !== undefined && isRunning(row.phase)) throw new Error(`a rotation cannot start while one is ${row.phase}`);
+    const { previous, previousKeyId, next, overlapMs } = event;
+    const begun = { number: (row?.number ?? 0) + 1, phase: "distributing", since: at, by: actor.name } as const;
+    const leftBehind = { count: 0, ids: [] };
+    return { ...begun, previous, previousKeyId, next, overlapMs, overlapEnded: false, leftBehind, retired: row?.retired ?? [] };
+  }
+  if (row === undefined) throw new Error(`${event.type}, and no rotation was started`);
+  const { advance, abort } = rotationTransitions[row.phase];
+  switch (event.type) {
+    case "RotationOverlapEnded":
+      return { ...row, overlapEnded: true, by: actor.role === "operator" ? actor.name : row.by };
+    case "RotationAdvanced": {
+      const { phase, leftBehind = row.leftBehind } = event;
+      if (phase !== advance) throw new Error(`a rotation cannot go from ${row.phase} to ${phase}`);
+      const retired = phase === "done" ? [...row.retired, { ...row.previous, upTo: index }].slice(-retiredMax) : row.retired;
+      return { ...row, phase, since: at, leftBehind, retired };
+    }
+    case "RotationAborted":
+      if (abort === undefined) throw new Error(`a rotation that is ${row.phase} cannot be aborted`);
+      return { ...row, phase: abort, since: at };
+    case "RotationAbandoned":
+      return { ...row, phase: "aborted", since: at };
+    default:
+      throw foreignEvent("rotation", event);
+  }
+}
+
+export type HolderKind = "member" | "agent" | "person";
+export const holderId = (kind: HolderKind, name: string): string => `${kind}:${name}`;
+
+export interface ReceiptRow {
+  /** Of the rotation. */
+  readonly number: number;
+  readonly phase: Phase;
+  /** A member's number, an agent's incarnation or a person's issue: whoever takes over the name has no receipt. */
+  readonly incarnation: number;
+}
+
+export const rotationReceipts: Table<ReceiptRow, "agents"> = {
+  name: "rotation-receipt",
+  indexes: { agents: (row, id) => (id.startsWith("agent:") ? [String(row.number)] : []) },
+};
+
+export const evolveReceipt = (
+  _row: ReceiptRow | undefined,
+  { number, phase, incarnation }: typeof RotationReceiptRecorded.Type,
+): ReceiptRow => ({ number, phase, incarnation });
+
+/** A member gives one in each phase, an agent or a person one for the whole rotation. A recovery replaces all certificates, and voids it. */
+export function hasReceipt(world: World, rotation: RotationRow, id: string, incarnation: number): boolean {
+  const stored = world.get(rotationReceipts, id);
+  const receipt = stored !== undefined && stored.index > recoveredAt(world) ? stored.row : undefined;
+  if (receipt?.number !== rotation.number || receipt.incarnation !== incarnation) return false;
+  return !id.startsWith("member:") || receipt.phase === rotation.phase;
+}

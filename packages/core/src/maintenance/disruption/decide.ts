@@ -1,0 +1,67 @@
+/** Who gets the budget for disruptions, and when it is free again. The rules stand apart from the row, because they read the nouns that hold it. */
+import { BeginDisruption, EndDisruption } from "../../cluster/disruption/commands.ts";
+import { DisruptionEnded } from "../../cluster/disruption/events.ts";
+import {
+  budgetId,
+  budgetRefusal,
+  disruptionOf,
+  disruptions,
+  takeBudget,
+  type DisruptionRow,
+} from "../../cluster/disruption/state.ts";
+import { quorumShortfall } from "../../fencing/fence/guards.ts";
+import { reject } from "../../kernel/command.ts";
+import type { Controller } from "../../kernel/controller.ts";
+import type { World } from "../../kernel/world.ts";
+import { machines } from "../../metal/machine/state.ts";
+import { members } from "../../cluster/member/state.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { powers } from "../../fencing/power/state.ts";
+import { nodeReboots } from "../reboot/state.ts";
+import { rotations, runningRotation } from "../../identity/rotation/state.ts";
+
+export const disruptionRules = [
+  BeginDisruption.decidedBy((world, { type: _type, id: _id, forMs, ...asked }, context) => {
+    const { purpose, node } = asked;
+    const { actor, at } = context;
+    const member = world.get(members, node)?.row;
+    if (member === undefined) return reject("not_found", `there is no member ${node}`, "aether cluster status shows the members");
+    const held = disruptionOf(world);
+    // An interrupted replacement is run again, and a member that has not come back is replaced.
+    const takesOver =
+      held?.node === node &&
+      purpose === "replace" &&
+      (member.contact !== "reachable" || (held.purpose === purpose && held.by === actor.name));
+    if (held !== undefined && !takesOver) return budgetRefusal(held);
+    const shortfall = quorumShortfall(world, node, purpose === "replace" ? "stop" : "restart");
+    if (shortfall !== null)
+      return reject("quorum_at_risk", `${node} cannot be spared: ${shortfall}`, "aether cluster status shows who is missing");
+    return actorRefusal(world, context) ?? { events: takeBudget(world, { ...asked, by: actor.name, until: at + forMs }) };
+  }),
+  EndDisruption.decidedBy((world, { id, index }) => ({
+    events: disruptionOf(world)?.index === index ? [DisruptionEnded.of(id, {})] : [],
+  })),
+];
+
+/** A restarted or upgraded member ends its disruption itself, once it has caught up. A replacement is ended by its command. */
+function isOver(world: World, { purpose, node }: DisruptionRow): boolean {
+  if (node === null) return runningRotation(world)?.phase !== "retiring";
+  const member = world.get(members, node)?.row;
+  if (member === undefined || member.left) return true;
+  // Once the rows show that it is off, the quorum's rule counts it as missing.
+  const speaks = member.contact === "reachable";
+  const goesToRescue = speaks && world.by(machines, "node", node).some(({ row }) => row.reboot !== null);
+  if (purpose === "reboot") return world.countBy(nodeReboots, "down", node) === 0 && !goesToRescue;
+  return purpose === "power" && (world.countBy(powers, "down", node) === 0 || !speaks);
+}
+
+export const disruptionController: Controller = {
+  name: "disruptions",
+  watches: [disruptions.name, members.name, powers.name, nodeReboots.name, rotations.name, machines.name],
+  reconcile: (world, _wakeup, now) => {
+    const row = disruptionOf(world);
+    return row !== undefined && (now >= row.until || isOver(world, row))
+      ? [EndDisruption.of(budgetId, { index: row.index })]
+      : [];
+  },
+};

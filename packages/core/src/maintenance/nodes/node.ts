@@ -1,0 +1,121 @@
+/** A node as the API shows it: the member and the agent of one name. */
+import * as Schema from "effect/Schema";
+import { Profile } from "../../kernel/labels.ts";
+import { agents, reportedIn, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import type { World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import { contacts, duties } from "../../cluster/member/transitions.ts";
+
+const standing = {
+  address: Schema.NullOr(Schema.String),
+  duty: Schema.Literals(duties),
+  contact: Schema.Literals(contacts),
+  left: Schema.Boolean,
+  reason: Schema.String,
+};
+
+const AgentAnswer = named(
+  "Agent",
+  Schema.Struct({
+    ...standing,
+    ...Profile.fields,
+    /** Of its drain: what still runs then is stopped. */
+    deadline: Schema.optionalKey(Count),
+    revoked: Schema.Boolean,
+    managed: Schema.Boolean,
+    /** False while it is only expected. */
+    joined: Schema.Boolean,
+    token: Schema.NullOr(Schema.String),
+    /** From its newest receipt; null before the first. */
+    version: Schema.NullOr(Schema.String),
+    level: Schema.NullOr(Count),
+    generation: Schema.NullOr(Count),
+    running: Schema.NullOr(Count),
+    strays: Schema.Array(Schema.String),
+    refused: Schema.Array(Schema.String),
+  }),
+);
+
+/** With both roles, the outer fields are the member's. `member` is 0 for a node that is only an agent. */
+export const NodeAnswer = named(
+  "Node",
+  Schema.Struct({
+    name: Schema.String,
+    roles: Schema.Array(Schema.Literals(["member", "agent"])),
+    member: Count,
+    ...standing,
+    retired: Schema.Array(Schema.Struct({ member: Count, why: Schema.String })),
+    version: Count,
+    index: Count,
+    at: Count,
+    agent: Schema.optionalKey(AgentAnswer),
+  }),
+);
+export type NodeAnswer = typeof NodeAnswer.Type;
+
+export function showNode(world: Pick<World, "get">, name: string): NodeAnswer | undefined {
+  const [member, agent] = [world.get(members, name), world.get(agents, name)];
+  if (member !== undefined) {
+    const node: NodeAnswer = { ...member.row, roles: ["member"], version: member.version, index: member.index, at: member.at };
+    if (agent === undefined || agent.row.left) return node;
+    const duty = node.duty === "decommissioned" && holdsDrain(agent.row) ? "draining" : node.duty;
+    return { ...node, roles: ["member", "agent"], duty, agent: showAgent(agent.row) };
+  }
+  if (agent === undefined) return undefined;
+  const { version, index, at, row } = agent;
+  const { address, duty, contact, left, reason } = row;
+  return {
+    name,
+    roles: ["agent"],
+    member: 0,
+    address,
+    duty,
+    contact,
+    left,
+    reason,
+    retired: [],
+    version,
+    index,
+    at,
+    agent: showAgent(row),
+  };
+}
+
+/** A silent agent that last ran nothing does not keep its member from being drained. */
+const holdsDrain = (row: AgentRow): boolean =>
+  standingOf(row) === "active" &&
+  row.duty !== "decommissioned" &&
+  (row.contact === "reachable" || (row.report?.state.running ?? 0) > 0);
+
+function showAgent({
+  address,
+  duty,
+  contact,
+  left,
+  reason,
+  profile,
+  revoked,
+  managed,
+  key,
+  token,
+  report,
+  deadline,
+}: AgentRow): typeof AgentAnswer.Type {
+  const { version = null, level = null, running = null, strays = [], refused = [] } = report?.state ?? {};
+  const reported = { version, level, generation: reportedIn({ report }) || null, running, strays, refused };
+  return {
+    address,
+    duty,
+    contact,
+    left,
+    reason,
+    ...profile,
+    revoked,
+    managed,
+    joined: key !== null,
+    token,
+    ...reported,
+    ...(deadline !== undefined && { deadline }),
+  };
+}

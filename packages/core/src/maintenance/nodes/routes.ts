@@ -1,0 +1,125 @@
+/** The routes of all nodes of the cluster. They stand above the nouns that store nodes. */
+import * as Schema from "effect/Schema";
+import { DrainAgent, DrainDeadlineMs, DrainWithin, ShutDownAgent, UndrainAgent } from "../../cluster/agent/commands.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { text } from "../../kernel/fields.ts";
+import { consistency, Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { DrainNode, ShutDownNode, UndrainNode } from "../../cluster/member/commands.ts";
+import type { World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import { contacts } from "../../cluster/member/transitions.ts";
+import { poolOf } from "../../workloads/pool/state.ts";
+import { isListed, roleChoices } from "./filter.ts";
+import { NodeAnswer, showNode } from "./node.ts";
+
+export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
+export const DrainRequest = named(
+  "DrainRequest",
+  Schema.Struct({ reason: Schema.optionalKey(text(512)), deadlineMs: Schema.optionalKey(DrainDeadlineMs) }),
+);
+export const ShutdownRequest = named(
+  "ShutdownRequest",
+  Schema.Struct({ force: Schema.optionalKey(Schema.Boolean), reason: Schema.optionalKey(text(512)) }),
+);
+
+const params = { name: Schema.String };
+const filters = {
+  role: Schema.optionalKey(Schema.Literals(roleChoices)),
+  class: Schema.optionalKey(Schema.String),
+  pool: Schema.optionalKey(Schema.String),
+  contact: Schema.optionalKey(Schema.Literals(contacts)),
+  label: Schema.optionalKey(Schema.String),
+};
+const roleOf = (query: { readonly role?: string }): string => query.role ?? "member";
+
+export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", {
+  list: route({
+    method: "GET",
+    path: "/v1/nodes",
+    roles: readers,
+    summary: "The members, or the nodes of `role`",
+    description: `Agents that have left are not listed. \`label\` is KEY=VALUE or KEY. ${paging}`,
+    query: { ...listQuery, ...filters },
+    success: NodesAnswer,
+    list: {
+      name: "nodes",
+      tables: [members, agents],
+      idsOfFirst: ({ query }) => roleOf(query) === "member",
+      show: (rows, name, { query }, world) => {
+        const node = inItsPool(world, showNode(rows, name));
+        const filter = { ...query, role: roleOf(query), labels: query.label === undefined ? [] : [query.label] };
+        return node !== undefined && isListed(node, filter) ? node : undefined;
+      },
+    },
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/nodes/{name}",
+    roles: readers,
+    summary: "One node",
+    params,
+    query: consistency,
+    success: NodeAnswer,
+    read: (world, { params: { name } }) =>
+      inItsPool(world, showNode(world, name)) ??
+      reject("not_found", `there is no node ${name}`, "GET /v1/nodes shows what there is (aether node list)"),
+  }),
+  drain: route({
+    method: "POST",
+    path: "/v1/nodes/{name}/drain",
+    roles: ["operator"],
+    summary: "Take a node off duty",
+    description: "`quorum_at_risk` unless a quorum stays on duty without it. What still runs after `deadlineMs` is stopped.",
+    params,
+    payload: DrainRequest,
+    success: Written,
+    readFirst: true,
+    command: (world, { params: { name }, payload }) =>
+      payload.deadlineMs === undefined
+        ? (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, payload)
+        : DrainWithin.unparsed(name, { ...payload, deadlineMs: payload.deadlineMs }),
+  }),
+  undrain: route({
+    method: "POST",
+    path: "/v1/nodes/{name}/undrain",
+    roles: ["operator"],
+    summary: "Put a drained node back on duty",
+    params,
+    success: Written,
+    readFirst: true,
+    command: (world, { params: { name } }) => (isOnlyAgent(world, name) ? UndrainAgent : UndrainNode).unparsed(name, {}),
+  }),
+  shutdown: route({
+    method: "POST",
+    path: "/v1/nodes/{name}/shutdown",
+    roles: ["operator"],
+    summary: "Let a drained node leave and end",
+    description: "`force`, with a reason, also without a drain.",
+    params,
+    payload: ShutdownRequest,
+    success: Written,
+    readFirst: true,
+    command: (world, { params: { name }, payload }) =>
+      (payload.force === true ? null : agentStillDrains(world, name)) ??
+      (isOnlyAgent(world, name) ? ShutDownAgent : ShutDownNode).unparsed(name, payload),
+  }),
+});
+
+/** The row has the pool that the node names. A selector may put it into another. */
+const inItsPool = (world: World, node: NodeAnswer | undefined): NodeAnswer | undefined =>
+  node?.agent === undefined ? node : { ...node, agent: { ...node.agent, pool: poolOf(world, node.agent) } };
+
+/** The agent of a member follows that member's duty (agent/controller.ts). */
+const isOnlyAgent = (world: World, name: string): boolean => showNode(world, name)?.member === 0;
+
+/** The member's own rule sees only that the member is drained. */
+function agentStillDrains(world: World, name: string): Rejection | null {
+  if (world.get(members, name)?.row.duty !== "decommissioned" || showNode(world, name)?.duty !== "draining") return null;
+  return reject(
+    "illegal_transition",
+    `the agent of node ${name} is draining`,
+    `wait for it: aether node drain ${name}; or add --force --reason TEXT`,
+  );
+}

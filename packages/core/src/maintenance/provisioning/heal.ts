@@ -1,0 +1,59 @@
+/** Which lost member gets a new machine next. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { Guards } from "../../fencing/fence/guards.ts";
+import { healingStepOf } from "../../fencing/fence/healing.ts";
+import { FenceRequested } from "../../fencing/fence/events.ts";
+import { isProvided } from "../../fencing/levels/state.ts";
+import { instances, type InstanceRow } from "../../cluster/cloud-instance/state.ts";
+import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { hasSingleton } from "../../cluster/member/holdings.ts";
+import { quorumWithout } from "../../cluster/member/quorum.ts";
+import { hasJoined, type NodeRow } from "../../cluster/member/state.ts";
+
+/** Since when it is lost, to this leader's knowledge, and has had its chance to come back. */
+export const lostSince = ({ at }: Stored, row: InstanceRow | undefined, leadingSince: number): number =>
+  Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
+
+/** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
+export const healsByFence = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= FenceRequested.level;
+
+export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean =>
+  !left && (duty === "joining" || duty === "on-duty");
+
+/**
+ * The one node whose machine may be taken away or made anew although it was a member: whoever is halfway comes first. Null when there is
+ * none, or when a quorum would not hold without it.
+ */
+export function nextToHeal(
+  { world, leadingSince }: { readonly world: World; readonly leadingSince: number },
+  nodes: readonly Stored<NodeRow>[],
+  healAfterMs: number,
+  now: number,
+): string | null {
+  const rowOf = (node: string): InstanceRow | undefined => world.get(instances, node)?.row;
+  const staying = nodes.filter(({ row }) => isStaying(row) && hasJoined(row));
+  const halfway = staying.find(({ id, row }) => {
+    const state = rowOf(id)?.state;
+    if (state === undefined) return false;
+    const isBack = state === "enrolled" && row.duty === "joining" && row.retired.length > 0 && row.contact !== "lost";
+    return isBack || (state !== "enrolled" && mayLive(state));
+  });
+  if (halfway !== undefined) return halfway.id;
+  const lost = staying.filter((node) => {
+    const row = rowOf(node.id);
+    const isLost = node.row.contact === "lost" && row !== undefined;
+    return isLost && !isHeld(world, node.id, row) && now - lostSince(node, row, leadingSince) >= healAfterMs;
+  });
+  const begun = lost.find(({ id }) => rowOf(id)?.state !== "enrolled") ?? lost[0];
+  return begun !== undefined && quorumWithout(world, begun.id).holds ? begun.id : null;
+}
+
+/** Such a member does not keep the others waiting. A machine that is gone needs no fence, but the guards hold for it too. */
+function isHeld(world: World, node: string, { state }: InstanceRow): boolean {
+  if (!healsByFence(world)) return false;
+  const guards = new Guards(world);
+  if (state === "enrolled") return healingStepOf(world, guards, node) === "held";
+  // Its singletons need their proof from the machine that they ran on.
+  return guards.holdOf(node, "healing") !== null || (isProvided(world, node) && hasSingleton(world, node));
+}

@@ -1,0 +1,385 @@
+/**
+ * What a leader does about the machines of its nodes: a pure rule from the rows and from what it saw at the vendor's to what comes next.
+ * A machine is replaced only when it is proven gone or off; what is not in the rows is never touched.
+ */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { RecordGone, RecordInstance, RemoveInstance, StopInstance, WantInstance } from "../../cluster/cloud-instance/commands.ts";
+import { instances, type InstanceRow } from "../../cluster/cloud-instance/state.ts";
+import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
+import type { Command } from "../../kernel/command.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { isCloud } from "../../kernel/grammar.ts";
+import { ForgetNode } from "../../cluster/member/commands.ts";
+import { hasJoined, joinedMembers, members, type NodeRow } from "../../cluster/member/state.ts";
+import { choosePlace } from "./place.ts";
+import { agentAddressOf } from "../../cluster/agent-protocol/endpoint.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { carriesAgent, isExpectedAgent } from "../../cluster/cloud-instance/agent-machine.ts";
+import { ReplaceFencedMachine, RequestHealingFence } from "../../fencing/fence/commands.ts";
+import { Guards } from "../../fencing/fence/guards.ts";
+import { healingStepOf } from "../../fencing/fence/healing.ts";
+import { healsByFence, lostSince, isStaying, nextToHeal } from "./heal.ts";
+
+export interface FleetSettings {
+  /** In the order in which they are preferred; never empty. */
+  readonly zones: readonly string[];
+  readonly sizes: readonly string[];
+  /** Null: lost nodes are not replaced. */
+  readonly healAfterMs: number | null;
+  /** Of the times between looks; 1 when absent. Less only where the vendor is a fake, whose minutes are shorter. */
+  readonly pace?: number;
+}
+
+/** What the leader saw last of a machine. Lost with leadership, which costs two looks. */
+export interface Observation {
+  /** The vendor's name of it. */
+  readonly instance: string;
+  readonly state: "pending" | "running" | "stopping" | "stopped" | "deleting" | "failed" | "absent";
+  /** "" while it has none. */
+  readonly address: string;
+  /** The leader does not hear its daemon, and yet that shows its certificate when it is dialled. */
+  readonly isAwake?: boolean;
+  /** When it was looked at, Unix milliseconds. */
+  readonly at: number;
+  /** Since when every look said that there is none such; null when the last one saw it. */
+  readonly absentSince: number | null;
+}
+
+export interface FleetFacts {
+  readonly world: World;
+  /** By node. */
+  readonly seen: ReadonlyMap<string, Observation>;
+  /** When this member began to lead, Unix milliseconds: what rows say of silence may be of before a restart of everything. */
+  readonly leadingSince: number;
+  /** Since when this member has known a leader, but for elections. `heal_after` counts from here. Default: `leadingSince`. */
+  readonly steadySince?: number;
+}
+
+interface Subject {
+  readonly node: string;
+  readonly attempt: number;
+}
+/** Known to the vendor by this name. */
+interface Known extends Subject {
+  readonly instance: string;
+}
+
+export type Call =
+  | (Subject & { readonly call: "ensure"; readonly zone: string; readonly size: string } & Pick<InstanceRow, "agent">)
+  | (Known & { readonly call: "stop" | "delete" })
+  /** `dial`: whether its daemon is to be looked for as well. */
+  | (Known & { readonly call: "look"; readonly dial?: boolean })
+  | (Known & { readonly call: "enrol"; readonly address: string; readonly member: number });
+
+/** Commands are issued in their order; calls go to the vendor, or to the machine. Of each node there is one act at most. */
+export type Act = { readonly do: "say"; readonly command: Command } | ({ readonly do: "call" } & Call);
+
+/** Two looks that find nothing must be this far apart, because lists and reads of a vendor may lag. */
+export const windowMs = 30_000;
+/** While a machine is waited for: at first often, and a tenth of its age later on. */
+const lookEvery = (ageMs: number): number => Math.min(10_000, Math.max(1_000, ageMs / 10));
+/** While it is enrolled, which is tried again and again: is it still there? */
+const lookEnrollingMs = 120_000;
+/** From the vendor's yes to a machine that runs. */
+export const runningWithinMs = 900_000;
+/** From running to enrolled: a first boot loads and unpacks the bundle. */
+export const enrolledWithinMs = 1_800_000;
+/** From enrolled to the node's first word. */
+export const joinedWithinMs = 600_000;
+/** When every place was tried and none had room. */
+export const roomAgainMs = 600_000;
+/** Agents wait while so many intents are open. An intent cannot be taken back. */
+export const openIntentsMax = 32;
+const intentAgainMs = 5_000;
+
+export interface NodePlan {
+  readonly node: string;
+  readonly act: Act | null;
+  /** When the passing of time alone may change this plan; Infinity for never. */
+  readonly nextAt: number;
+}
+
+/** The acts for all nodes. Pure. `now` is cluster time. */
+export const planFleet = (facts: FleetFacts, settings: FleetSettings, now: number): readonly Act[] =>
+  planNodes(facts, settings, now, "all").flatMap(({ act }) => act ?? []);
+
+/**
+ * Plans for the named nodes, and reads the instance of no other. Members are the exception: only one is replaced at a time, so naming one
+ * plans for all of them.
+ */
+export function planNodes(
+  facts: FleetFacts,
+  settings: FleetSettings,
+  now: number,
+  names: readonly string[] | "all",
+): readonly NodePlan[] {
+  const { world } = facts;
+  if (!managesInstances(world)) return [];
+  const named = names === "all" ? allNames(world) : names;
+  const others = named.filter((name) => world.get(members, name) === undefined).toSorted();
+  const withMembers = names === "all" || others.length < named.length;
+  const nodes = withMembers ? [...world.all(members)].toSorted((a, b) => (a.id < b.id ? -1 : 1)) : [];
+  const healed =
+    settings.healAfterMs === null
+      ? null
+      : nextToHeal({ world, leadingSince: facts.steadySince ?? facts.leadingSince }, nodes, settings.healAfterMs, now);
+  const planner = new Planner(facts, settings, now, healed);
+  return [...nodes.map(({ id }) => id), ...others].map((name) => planner.plan(name));
+}
+
+const allNames = (world: World): readonly string[] => [
+  ...new Set([...world.all(instances), ...world.by(agents, "standing", "expected")].map(({ id }) => id)),
+];
+
+/** Until the cluster is ready, bootstrap makes the machines. */
+export function managesInstances(world: World): boolean {
+  const cluster = theCluster(world)?.row;
+  return cluster !== undefined && isCloud(cluster.provider) && cluster.state === "ready";
+}
+
+class Planner {
+  readonly #world: World;
+  readonly #guards: Guards;
+  readonly #seen: FleetFacts["seen"];
+  readonly #settings: FleetSettings;
+  readonly #now: number;
+  readonly #healed: string | null;
+  readonly #leadingSince: number;
+  readonly #steadySince: number;
+  readonly #pace: number;
+  readonly #windowMs: number;
+  /** Machines in each zone, those included that are wanted in this plan. */
+  readonly #inZone = { zone: new Map<string, number>(), agentZone: new Map<string, number>() };
+  #openIntents: number;
+  /** Of the node that is being planned for. */
+  #nextAt = Infinity;
+
+  constructor(
+    { world, seen, leadingSince, steadySince = leadingSince }: FleetFacts,
+    settings: FleetSettings,
+    now: number,
+    healed: string | null,
+  ) {
+    this.#world = world;
+    this.#guards = new Guards(world);
+    this.#seen = seen;
+    this.#leadingSince = leadingSince;
+    this.#steadySince = steadySince;
+    this.#settings = settings;
+    this.#now = now;
+    this.#healed = healed;
+    const { pace = 1 } = settings;
+    this.#windowMs = windowMs * pace;
+    this.#pace = pace;
+    this.#openIntents = world.countBy(instances, "state", "wanted");
+    for (const index of ["zone", "agentZone"] as const)
+      for (const zone of settings.zones) this.#inZone[index].set(zone, world.countBy(instances, index, zone));
+  }
+
+  plan(name: string): NodePlan {
+    this.#nextAt = Infinity;
+    const [node, row] = [this.#world.get(members, name), this.#world.get(instances, name)?.row];
+    const { healAfterMs } = this.#settings;
+    if (healAfterMs !== null && node?.row.contact === "lost")
+      this.#reached(lostSince(node, row, this.#steadySince) + healAfterMs);
+    const act = node === undefined ? this.#ofAgent(name, row) : this.#ofNode(node, row);
+    return { node: name, act, nextAt: this.#nextAt };
+  }
+
+  /** Compare with the time through this, so that the plan says when to plan again. */
+  #reached(at: number): boolean {
+    if (this.#now < at) this.#nextAt = Math.min(this.#nextAt, at);
+    return this.#now >= at;
+  }
+
+  #ofNode(node: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+    if (node.row.left) return this.#ofLeft(node, row);
+    if (row === undefined || !mayLive(row.state)) return this.#ofMissing(node, row);
+    switch (row.state) {
+      case "wanted":
+        return ensure(row);
+      case "accepted":
+        return this.#ofAccepted(row);
+      case "running":
+        return this.#ofRunning(row, hasJoined(node.row) && node.row.contact !== "lost", node.row.member);
+      case "enrolled":
+        return this.#ofEnrolled(node, row);
+      default:
+        return this.#ofLeaving(row, row.why);
+    }
+  }
+
+  /** Also of a name that no node has any more. */
+  #ofAgent(name: string, row: InstanceRow | undefined): Act | null {
+    const isExpected = isExpectedAgent(this.#world, name);
+    if (row === undefined || !mayLive(row.state)) return isExpected && row?.held !== true ? this.#wantAgent(name, row) : null;
+    if (!isExpected && !carriesAgent(this.#world, row))
+      return this.#ofLeaving(row, row.agent === undefined ? "its node is forgotten" : "its agent has left or is revoked");
+    if (row.state === "wanted") return ensure(row);
+    if (row.state === "accepted") return this.#ofAccepted(row);
+    if (row.state === "running") return this.#ofRunning(row, !isExpected, null);
+    return row.state === "enrolled" ? this.#healAgent(row) : this.#ofLeaving(row, row.why);
+  }
+
+  #healAgent(row: InstanceRow): Act | null {
+    const [agent, { healAfterMs }] = [this.#world.get(agents, row.node), this.#settings];
+    if (healAfterMs === null || agent?.row.contact !== "lost" || !isStaying(agent.row)) return null;
+    return this.#reached(lostSince(agent, row, this.#steadySince) + healAfterMs) ? this.#heal(row) : null;
+  }
+
+  #heal({ node, attempt }: InstanceRow): Act | null {
+    const step = healingStepOf(this.#world, this.#guards, node);
+    if (step === "fence") return say(RequestHealingFence.of(node, { because: "it has been lost for longer than heal_after" }));
+    if (step === "replace") return say(ReplaceFencedMachine.of(node, { attempt }));
+    // Guards, placements and volumes change without a change of this node's rows.
+    this.#reached(this.#now + this.#windowMs);
+    return null;
+  }
+
+  #wantAgent(name: string, row: InstanceRow | undefined): Act | null {
+    if (this.#openIntents >= openIntentsMax) {
+      this.#nextAt = this.#now + intentAgainMs * this.#pace;
+      return null;
+    }
+    const join = joinedMembers(this.#world).map(({ address }) => agentAddressOf(address));
+    return this.#want(name, row, { why: "its agent is expected", agent: { join, hash: "0".repeat(64) } });
+  }
+
+  /** Its row stays until the machine is gone, so that a restart of the whole cluster does not forget it. */
+  #ofLeft({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+    // a member without a row: there may be a machine that nobody has handed over
+    if (row === undefined) return hasJoined(node) ? null : say(ForgetNode.of(id, {}));
+    return mayLive(row.state) ? this.#ofLeaving(row, "its node has left") : say(ForgetNode.of(id, {}));
+  }
+
+  /** What was once wanted is made first, so that there is something that can be deleted and seen to be gone. */
+  #ofLeaving(row: InstanceRow, why: string): Act | null {
+    if (!mayLive(row.state)) return null;
+    const { node, attempt, state, id: instance } = row;
+    if (instance === null) return ensure(row);
+    if (this.#isGone(row)) return gone(row, "the vendor has none such");
+    const known = { node, attempt, instance };
+    if (state === "removing") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "delete", ...known } : null;
+    if (state === "stopping") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "stop", ...known } : null;
+    return say(RemoveInstance.of(node, { attempt, instance, why: state === "stopped" ? `${row.why}: it is stopped` : why }));
+  }
+
+  #ofMissing({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+    if (!isStaying(node) || row?.held === true) return null;
+    if (hasJoined(node) && (row === undefined || this.#healed !== id)) return null;
+    return this.#want(id, row, { why: hasJoined(node) ? "its machine was lost" : "it is joining and has no machine" });
+  }
+
+  #want(id: string, row: InstanceRow | undefined, intent: Pick<InstanceRow, "why" | "agent">): Act | null {
+    const inZone = this.#inZone[intent.agent === undefined ? "zone" : "agentZone"];
+    const tried = row?.state === "refused" ? row.tried : [];
+    const place = choosePlace(this.#settings, tried, inZone);
+    if (place === null && !this.#reached((row?.since ?? 0) + roomAgainMs)) return null;
+    const { zone, size } = place ?? choosePlace(this.#settings, [], inZone) ?? this.#first();
+    inZone.set(zone, (inZone.get(zone) ?? 0) + 1);
+    this.#openIntents += 1;
+    // The executor knows the digest of the specification and the hash of an agent's token, and fills them in.
+    return say(WantInstance.of(id, { attempt: (row?.attempt ?? 0) + 1, zone, size, spec: "", ...intent }));
+  }
+
+  #ofAccepted(row: InstanceRow): Act | null {
+    const { node, attempt, id: instance, since } = row;
+    if (instance === null) throw new Error(`the instance of ${node} is accepted and has no name`);
+    if (this.#isGone(row)) return gone(row, "it ended before it ran");
+    const observation = this.#observationOf(row);
+    if (observation?.state === "running" && observation.address !== "")
+      return say(RecordInstance.of(node, { attempt, step: "running", instance, address: observation.address }));
+    const everyMs = lookEvery(this.#now - since) * this.#pace;
+    // An agent joins by itself, also while the vendor does not show that its machine runs.
+    if (carriesAgent(this.#world, row)) return this.#look(row, everyMs);
+    const remove = (why: string): Act => say(RemoveInstance.of(node, { attempt, instance, why }));
+    if (observation?.state === "failed" || observation?.state === "stopped")
+      return remove(`it is ${observation.state} and has never run`);
+    if (this.#hasWaited(row, runningWithinMs)) return remove(`it did not run within ${runningWithinMs / 60_000} minutes`);
+    return this.#look(row, everyMs);
+  }
+
+  /** `member` is null for an agent: nobody enrols it, it joins by itself. */
+  #ofRunning(row: InstanceRow, hasCome: boolean, member: number | null): Act | null {
+    const { node: id, attempt, id: instance, address } = row;
+    if (instance === null || address === null) throw new Error(`the instance of ${id} runs and has no name or address`);
+    // it was enrolled and has come, though nobody was left to record that
+    if (hasCome) return say(RecordInstance.of(id, { attempt, step: "enrolled", instance }));
+    if (this.#isGone(row)) return gone(row, "it ended before it was enrolled");
+    const observation = this.#observationOf(row);
+    const remove = (why: string): Act => say(RemoveInstance.of(id, { attempt, instance, why }));
+    if (observation?.state === "failed" || observation?.state === "stopped")
+      return remove(`it is ${observation.state} and was never enrolled`);
+    if (this.#hasWaited(row, enrolledWithinMs)) return remove(`it was not enrolled within ${enrolledWithinMs / 60_000} minutes`);
+    const look = this.#look(row, lookEnrollingMs * this.#pace);
+    return look ?? (member === null ? null : { do: "call", call: "enrol", node: id, attempt, instance, address, member });
+  }
+
+  #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: InstanceRow): Act | null {
+    const isOverdue = !hasJoined(node) && this.#hasWaited(row, joinedWithinMs);
+    if (node.contact !== "lost" && !isOverdue) return null;
+    if (this.#isGone(row)) return gone(row, "the vendor has none such any more");
+    const observation = this.#observationOf(row);
+    const isFresh = observation !== undefined && observation.state !== "absent" && this.#now - observation.at < this.#windowMs;
+    // What answers is not dead, whatever keeps it from being heard: an operator is told of it, and its machine stays.
+    if (this.#healed === id && isFresh && observation.isAwake !== true) {
+      if (healsByFence(this.#world)) return this.#heal(row) ?? this.#look(row, this.#windowMs, true);
+      const why = `its node was lost and it is still ${observation.state}`;
+      return say(StopInstance.of(id, { attempt: row.attempt, why }));
+    }
+    return this.#look(row, this.#windowMs, true);
+  }
+
+  #first(): { readonly zone: string; readonly size: string } {
+    const { zones, sizes } = this.#settings;
+    const [zone, size] = [zones[0], sizes[0]];
+    if (zone === undefined || size === undefined) throw new Error("there is neither a zone nor a size to make machines of");
+    return { zone, size };
+  }
+
+  /** Whether this leader has had so long to bring the row further. */
+  #hasWaited({ since }: InstanceRow, ms: number): boolean {
+    return this.#reached(Math.max(since, this.#leadingSince) + ms);
+  }
+
+  /** What was seen of the machine that the row is about. */
+  #observationOf({ node, id }: InstanceRow): Observation | undefined {
+    const observation = this.#seen.get(node);
+    return observation?.instance === id ? observation : undefined;
+  }
+
+  #isGone(row: InstanceRow): boolean {
+    const observation = this.#observationOf(row);
+    return (
+      observation?.state === "absent" &&
+      observation.absentSince !== null &&
+      observation.at - observation.absentSince >= this.#windowMs
+    );
+  }
+
+  /** Something absent is asked for again only after the window. */
+  #isDue(row: InstanceRow, everyMs: number): boolean {
+    const observation = this.#observationOf(row);
+    return observation?.state !== "absent" || this.#reached(observation.at + everyMs);
+  }
+
+  #look(row: InstanceRow, everyMs: number, dial = false): Act | null {
+    const { node, attempt, id: instance } = row;
+    const observation = this.#observationOf(row);
+    const every = observation?.state === "absent" ? this.#windowMs : everyMs;
+    if (instance === null || (observation !== undefined && !this.#reached(observation.at + every))) return null;
+    return { do: "call", call: "look", node, attempt, instance, ...(dial ? { dial } : {}) };
+  }
+}
+
+const say = (command: Command): Act => ({ do: "say", command });
+const gone = ({ node, attempt }: InstanceRow, how: string): Act => say(RecordGone.of(node, { attempt, how }));
+const ensure = ({ node, attempt, zone, size, agent }: InstanceRow): Act => ({
+  do: "call",
+  call: "ensure",
+  node,
+  attempt,
+  zone,
+  size,
+  ...(agent && { agent }),
+});

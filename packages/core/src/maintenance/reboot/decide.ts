@@ -1,0 +1,90 @@
+import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import { poolAmong, selectingPools } from "../../workloads/pool/state.ts";
+import { AdvanceReboot, CancelReboot, rebootNodesMax, ReportNodeReboot, RequestReboot } from "./commands.ts";
+import { NodeRebootAccepted, NodeRebootPlanned, RebootRequested } from "./events.ts";
+import { nodeReboots, reboots } from "./state.ts";
+import { answerMs, fail, obstacleOf, stepsOf, stop } from "./steps.ts";
+
+const nothing: Decision = { events: [] };
+
+export const noSuchReboot = (id: string): Rejection => reject("not_found", `there is no reboot ${id}`, "see: aether reboot list");
+
+export const rebootRules = [
+  RequestReboot.decidedBy((world, command, { at }) => {
+    const { id, pool, atOnce = 1, drainMs = 3_600_000, bootMs = 900_000, healthyMs = 15_000, reason = "" } = command;
+    if (world.get(reboots, id) !== undefined) return reject("conflict", `reboot ${id} exists`, `see: aether reboot show ${id}`);
+    const ofPool = pool === undefined ? [] : nodesOf(world, pool);
+    const silent =
+      command.skipSilent === true ? ofPool.filter(({ row }) => row.contact !== "reachable").map((one) => one.id) : [];
+    const left = new Set(silent);
+    const nodes = [...new Set([...(command.nodes ?? []), ...ofPool.map((one) => one.id).filter((name) => !left.has(name))])];
+    if (nodes.length === 0)
+      return pool === undefined
+        ? reject("invalid", "a reboot needs nodes or a pool", "see: aether reboot start --help")
+        : reject("not_found", `pool ${pool} has no node that is in contact`, "aether pool list shows the pools");
+    if (nodes.length > rebootNodesMax)
+      return reject("too_large", `a reboot has at most ${rebootNodesMax} nodes`, "name a part of them");
+    const planned = [];
+    for (const node of nodes) {
+      const incarnation = incarnationToReboot(world, node);
+      if (typeof incarnation !== "number") return incarnation;
+      planned.push(NodeRebootPlanned.of(node, { reboot: id, incarnation, until: at + answerMs }));
+    }
+    return {
+      events: [RebootRequested.of(id, { atOnce, drainMs, bootMs, healthyMs, reason }), ...planned],
+      answer: { nodes: nodes.length, silent: silent.slice(0, 100) },
+    };
+  }),
+  CancelReboot.decidedBy((world, { id }, { actor }) => {
+    const row = world.get(reboots, id)?.row;
+    if (row === undefined) return noSuchReboot(id);
+    if (row.stopped !== null) return nothing;
+    if (row.ended !== null) return reject("conflict", `reboot ${id} has ended`, `see: aether reboot show ${id}`);
+    return { events: stop(world, id, "cancelled", `${actor.name} has cancelled it`) };
+  }),
+  AdvanceReboot.decidedBy((world, { id }, { at }) => {
+    const reboot = world.get(reboots, id);
+    return reboot === undefined ? nothing : { events: stepsOf(world, reboot, at) };
+  }),
+];
+
+export const nodeRebootRules = [
+  ReportNodeReboot.decidedBy((world, { id, state }, { actor }) => {
+    if (actor.name !== id) return reject("forbidden", `agent ${actor.name} may not speak for node ${id}`);
+    const part = world.get(nodeReboots, id);
+    if (part?.row.reboot !== state.reboot || (part.row.state !== "checking" && part.row.state !== "rebooting")) return nothing;
+    if (state.refusal !== null) return { events: fail(world, part, state.refusal) };
+    return part.row.state === "checking" ? { events: [NodeRebootAccepted.of(id, {})] } : nothing;
+  }),
+];
+
+function nodesOf(world: World, pool: string) {
+  const selecting = selectingPools(world);
+  return world
+    .by(agents, "standing", "active")
+    .filter(({ row }) => row.duty !== "shutting-down" && poolAmong(selecting, row.profile) === pool);
+}
+
+function incarnationToReboot(world: World, node: string): number | Rejection {
+  const refusal = (why: string, hint: string) => reject("conflict", `node ${node} cannot be rebooted: ${why}`, hint);
+  const agent = world.get(agents, node)?.row;
+  if (agent === undefined || standingOf(agent) !== "active")
+    return agent === undefined && world.get(members, node) === undefined
+      ? reject("not_found", `there is no node ${node}`, "aether node list shows the nodes")
+      : refusal("it has no agent", `a power switch can reset it: aether node power ${node} reset`);
+  const earlier = world.get(nodeReboots, node)?.row.reboot;
+  if (earlier !== undefined && world.get(reboots, earlier)?.row.ended === null)
+    return refusal(`it is part of reboot ${earlier}`, `follow that: aether reboot show ${earlier} --watch`);
+  const obstacle = obstacleOf(world, node, agent);
+  if (obstacle !== null)
+    return refusal(
+      obstacle,
+      agent.contact === "reachable" ? `see: aether node show ${node}` : "--skip-silent leaves out the silent nodes of a pool",
+    );
+  if ((agent.report?.state.level ?? 0) < NodeRebootPlanned.level)
+    return refusal("its agent is older than release 0.5.0", "upgrade the agent first");
+  return agent.incarnation;
+}

@@ -1,0 +1,79 @@
+import * as Schema from "effect/Schema";
+import { Reason } from "../../cluster/agent/events.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, diagnostic, hex, Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
+
+const first = { v: 1, level: 5 } as const;
+const dayMs = 86_400_000;
+
+export const RebootId = hex(8, 8);
+export const Why = diagnostic(500);
+
+export const rebootOptions = {
+  atOnce: between(1, 1_000),
+  /** How long a node may take to drain, and from the order until it is healthy. */
+  drainMs: between(1_000, 7 * dayMs),
+  bootMs: between(1_000, dayMs),
+  /** How long it must stay in contact after its boot. */
+  healthyMs: between(0, 3_600_000),
+  reason: Reason,
+};
+
+export const RebootRequested = defineEvent({ ...first, type: "RebootRequested", fields: rebootOptions });
+/** No further node begins. */
+export const RebootStopped = defineEvent({
+  ...first,
+  type: "RebootStopped",
+  fields: { as: Schema.Literals(["failed", "cancelled"]), why: Why },
+});
+/** With the numbers of its nodes, whose rows a later reboot takes over. */
+export const RebootEnded = defineEvent({ ...first, type: "RebootEnded", fields: { total: Index, done: Index } });
+export const RebootForgotten = defineEvent({ ...first, type: "RebootForgotten", fields: {} });
+
+export const rebootEvents = [RebootRequested, RebootStopped, RebootEnded, RebootForgotten];
+export type RebootEvent = EventOf<(typeof rebootEvents)[number]>;
+
+const until = { until: Timestamp };
+
+/** Its agent is asked whether it can reboot its box. */
+export const NodeRebootPlanned = defineEvent({
+  ...first,
+  type: "NodeRebootPlanned",
+  fields: { reboot: RebootId, incarnation: Index, ...until },
+});
+export const NodeRebootAccepted = defineEvent({ ...first, type: "NodeRebootAccepted", fields: {} });
+export const instancesMax = 200;
+/** `undrains`: it was on duty, and is put back at the end. `instances` were ready on it, and must be ready again then. */
+export const NodeRebootBegun = defineEvent({
+  ...first,
+  type: "NodeRebootBegun",
+  fields: { undrains: Schema.Boolean, ...until, instances: Schema.optionalKey(listOf(text(200), instancesMax)) },
+});
+/** The intent. `boot` is the boot that is to end: no other obeys it. */
+export const NodeRebootOrdered = defineEvent({ ...first, type: "NodeRebootOrdered", fields: { boot: text(64), ...until } });
+/** The receipt: it speaks from another boot. It is healthy if that lasts until `healthyAt`. */
+export const NodeRebootObserved = defineEvent({
+  ...first,
+  type: "NodeRebootObserved",
+  fields: { boot: text(64), healthyAt: Timestamp },
+});
+/** It is on duty again, and its instances start. */
+export const NodeRebootResumed = defineEvent({ ...first, type: "NodeRebootResumed", fields: until });
+export const NodeRebootCompleted = defineEvent({ ...first, type: "NodeRebootCompleted", fields: {} });
+export const NodeRebootFailed = defineEvent({ ...first, type: "NodeRebootFailed", fields: { why: Why } });
+export const NodeRebootSkipped = defineEvent({ ...first, type: "NodeRebootSkipped", fields: {} });
+export const NodeRebootForgotten = defineEvent({ ...first, type: "NodeRebootForgotten", fields: {} });
+
+export const nodeRebootEvents = [
+  NodeRebootPlanned,
+  NodeRebootAccepted,
+  NodeRebootBegun,
+  NodeRebootOrdered,
+  NodeRebootObserved,
+  NodeRebootResumed,
+  NodeRebootCompleted,
+  NodeRebootFailed,
+  NodeRebootSkipped,
+  NodeRebootForgotten,
+];
+export type NodeRebootEvent = EventOf<(typeof nodeRebootEvents)[number]>;

@@ -1,0 +1,109 @@
+import * as Schema from "effect/Schema";
+import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { CancelReboot, rebootRequest, RequestReboot } from "./commands.ts";
+import { noSuchReboot } from "./decide.ts";
+import { missingAmong } from "./instances.ts";
+import { nodeReboots, nodeRebootStates, reboots, type RebootRow } from "./state.ts";
+import { countsOf } from "./steps.ts";
+
+const summary = {
+  id: Schema.String,
+  /** `stopping`: no further node begins, and those that have their order go on. */
+  state: Schema.Literals(["running", "stopping", "done", "failed", "cancelled"]),
+  why: Schema.String,
+  reason: Schema.String,
+  atOnce: Count,
+  requested: Schema.Struct({ index: Count, at: Count, by: Schema.String }),
+  endedAt: Schema.NullOr(Count),
+  total: Count,
+  done: Count,
+};
+const RebootSummary = named("RebootSummary", Schema.Struct(summary));
+export type RebootSummary = typeof RebootSummary.Type;
+
+const RebootAnswer = named(
+  "Reboot",
+  Schema.Struct({
+    ...summary,
+    nodes: Schema.Array(
+      Schema.Struct({
+        name: Schema.String,
+        state: Schema.Literals(nodeRebootStates),
+        since: Count,
+        until: Schema.NullOr(Count),
+        /** It was on duty before. */
+        undrains: Schema.Boolean,
+        /** While it is `resuming`: the instances that are not ready yet. */
+        waitsFor: Schema.Array(Schema.String),
+        oldBoot: Schema.NullOr(Schema.String),
+        newBoot: Schema.NullOr(Schema.String),
+        why: Schema.String,
+      }),
+    ),
+  }),
+);
+export type RebootAnswer = typeof RebootAnswer.Type;
+
+function summaryOf(world: World, { id, row }: Stored<RebootRow>): RebootSummary {
+  const { stopped, ended, reason, atOnce, requested } = row;
+  const state = ended === null ? (stopped === null ? "running" : "stopping") : (stopped?.as ?? "done");
+  const { total, done } = ended ?? countsOf(world, id);
+  return { id, state, why: stopped?.why ?? "", reason, atOnce, requested, endedAt: ended?.at ?? null, total, done };
+}
+
+const params = { id: Schema.String };
+
+export const rebootRoutes = routeGroup("reboots", "Rolling reboots of nodes.", {
+  list: route({
+    method: "GET",
+    path: "/v1/reboots",
+    roles: readers,
+    summary: "The reboots of the last week, oldest first",
+    query: consistency,
+    success: Schema.Struct({ reboots: Schema.Array(RebootSummary) }),
+    read: (world) => ({
+      reboots: Array.from(world.all(reboots), (one) => summaryOf(world, one)).toSorted(
+        (a, b) => a.requested.index - b.requested.index,
+      ),
+    }),
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/reboots/{id}",
+    roles: readers,
+    summary: "One reboot, with its nodes that no later one has taken",
+    params,
+    query: consistency,
+    success: RebootAnswer,
+    read: (world, { params: { id } }) => {
+      const reboot = world.get(reboots, id);
+      if (reboot === undefined) return noSuchReboot(id);
+      const nodes = world.by(nodeReboots, "reboot", id).map(({ id: name, row }) => {
+        const { reboot: _reboot, incarnation: _incarnation, instances = [], ...shown } = row;
+        return { name, ...shown, waitsFor: row.state === "resuming" ? missingAmong(world, instances) : [] };
+      });
+      return { ...summaryOf(world, reboot), nodes };
+    },
+  }),
+  request: route({
+    method: "PUT",
+    path: "/v1/reboots/{id}",
+    roles: ["operator"],
+    summary: "Drain and reboot nodes, a few at a time; the id is 8 hex digits of the caller's choice",
+    params,
+    payload: Schema.Struct(rebootRequest),
+    success: Written,
+    command: (_world, request) => RequestReboot.unparsed(request.params.id, request.payload),
+  }),
+  cancel: route({
+    method: "POST",
+    path: "/v1/reboots/{id}/cancel",
+    roles: ["operator"],
+    summary: "Reboot no further node",
+    params,
+    success: Written,
+    command: (_world, request) => CancelReboot.unparsed(request.params.id, {}),
+  }),
+});

@@ -1,0 +1,53 @@
+/** With automatic approval, whoever applied a rule or a fixed node has consented to wipes. This says when that must be given anew. */
+import { isPaused } from "../objects/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { World } from "../../kernel/world.ts";
+import { kinds, objectText, specIn, specsIn, type Fleet } from "./kinds.ts";
+import { profileOf } from "./references.ts";
+
+export interface Consent {
+  readonly kind: "rules" | "nodes";
+  readonly name: string;
+  /** Also for disks that hold data. */
+  readonly coversData: boolean;
+}
+
+/** The automatic objects of `after` that would wipe something that nobody has agreed to. `world` has the rows of `before`. */
+export function newConsents(world: World, before: Fleet, after: Fleet): readonly Consent[] {
+  const reach = (fleet: Fleet, nodeClass: string) => {
+    const profile = profileOf(fleet, nodeClass);
+    return profile && [specIn(fleet, "classes", nodeClass)?.minimum, specIn(fleet, "diskPolicies", profile.diskPolicy ?? "")];
+  };
+  const widened = new Set(
+    Object.keys(after.classes ?? {}).filter((name) => !isSameJson(reach(before, name), reach(after, name))),
+  );
+  const yielding = highestYielding(before, after);
+  return (["rules", "nodes"] as const).flatMap((kind) =>
+    specsIn(after, kind)
+      .filter(
+        ([name, spec]) =>
+          spec.approval === "automatic" &&
+          (widened.has(spec.class) ||
+            ("priority" in spec && spec.priority <= yielding) ||
+            !isSameJson(spec, specIn(before, kind, name)) ||
+            isPaused(world.get<object>(kinds[kind].noun, name)?.row ?? {})),
+      )
+      .map(([name, spec]) => ({ kind, name, coversData: spec.disksWithData === "wipe" })),
+  );
+}
+
+/** The priority of the highest rule or fixed node that may leave machines to those below it or beside it; -1 if none does. */
+function highestYielding(before: Fleet, after: Fleet): number {
+  const idsOf = (fleet: Fleet, name: string) => {
+    const node = specIn(fleet, "nodes", name);
+    return [node?.uuid, node?.serial, node?.mac].join("\n");
+  };
+  if (specsIn(before, "nodes").some(([name]) => idsOf(before, name) !== idsOf(after, name))) return Infinity;
+  const yielding = specsIn(before, "rules").filter(([name, { match, priority }]) => {
+    const next = specIn(after, "rules", name);
+    return next === undefined || next.priority < priority || !isSameJson(next.match, match);
+  });
+  return Math.max(-1, ...yielding.map(([, { priority }]) => priority));
+}
+
+export const consentText = ({ kind, name }: Consent): string => objectText(kind, name);

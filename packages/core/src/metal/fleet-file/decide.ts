@@ -1,0 +1,42 @@
+/** All changes of a plan are one entry. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { declarationEvents } from "../objects/events.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { PoolRemoved, PoolSet, type Pool } from "../../workloads/pool/events.ts";
+import { ApplyFleet } from "./commands.ts";
+import { planFleet, type Change } from "./plan.ts";
+
+export const levelRefusal = (world: World): Rejection | null =>
+  (theCluster(world)?.row.featureLevel ?? 1) < declarationEvents.networks.declared.level
+    ? reject(
+        "feature_level",
+        "fleet files need feature level 5, and this cluster is below it",
+        "see: aether cluster upgrade --help",
+      )
+    : null;
+
+export const fleetRules = [
+  ApplyFleet.decidedBy((world, { objects, prune, revision }, context) => {
+    const refusal = levelRefusal(world) ?? actorRefusal(world, context);
+    if (refusal !== null) return refusal;
+    const plan = planFleet(world, objects, prune);
+    const [fault] = plan.faults;
+    if (fault !== undefined) return reject("conflict", fault.message, fault.hint);
+    if (plan.changes.length > 0 && plan.revision !== revision)
+      return reject(
+        "stale",
+        `the plan is no longer that of revision ${revision}: the cluster or the files have changed`,
+        "plan again: aether apply FILE --dry-run",
+      );
+    return { events: plan.changes.map((change) => eventOf(change, `${context.actor.role}:${context.actor.name}`)) };
+  }),
+];
+
+export function eventOf({ kind, name, after }: Omit<Change, "before">, by: string): DomainEvent {
+  if (kind === "pools") return after === null ? PoolRemoved.of(name, {}) : PoolSet.of(name, { pool: after as Pool });
+  const { declared, removed } = declarationEvents[kind];
+  return after === null ? removed.of(name, {}) : declared.of(name, { spec: after as never, by });
+}

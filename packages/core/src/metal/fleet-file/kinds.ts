@@ -1,0 +1,96 @@
+/** The kinds of object in a fleet file: for each its keys, its noun and its limit. Everything else in this folder walks this table. */
+import * as Schema from "effect/Schema";
+import { enrollmentRule, fixedNode } from "../objects/enrollment.ts";
+import { objectName, word, type Value } from "../objects/keys.ts";
+import { diskPolicy, installProfile, network, nodeClass } from "../objects/objects.ts";
+import { hostDeployment, pool, servicePolicy } from "../objects/runtime.ts";
+import * as state from "../objects/state.ts";
+import { nodeName } from "../../kernel/grammar.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { pools } from "../../workloads/pool/state.ts";
+
+const kindOf = <A>(table: Table<never>, value: Value<A>, max: number, doc: string, name = objectName) => ({
+  noun: table.name,
+  value,
+  max,
+  doc,
+  name,
+});
+
+/** An object refers only to kinds above its own. */
+export const kinds = {
+  networks: kindOf(
+    state.networks,
+    network,
+    100,
+    "How an installed system is connected: cards, then a bond, then a VLAN, then one address.",
+  ),
+  diskPolicies: kindOf(
+    state.diskPolicies,
+    diskPolicy,
+    100,
+    "Which disk gets the system, how it is partitioned, and what is wiped.",
+  ),
+  profiles: kindOf(state.installProfiles, installProfile, 100, "What is installed."),
+  classes: kindOf(state.nodeClasses, nodeClass, 100, "A kind of node."),
+  pools: kindOf(pools, pool, 100, "The same pools as those of `aether pool set`."),
+  rules: kindOf(state.enrollmentRules, enrollmentRule, 200, "Enrollment rules: which machines become which nodes."),
+  nodes: kindOf(
+    state.fixedNodes,
+    fixedNode,
+    2_000,
+    "Fixed nodes: the machine with all of these ids becomes the node NAME, whatever the rules say.",
+    word(nodeName.pattern, `a name of ${nodeName.expected}`),
+  ),
+  hostDeployments: kindOf(
+    state.hostDeployments,
+    hostDeployment,
+    100,
+    "The system that nodes should run. It is checked and stored; nothing rolls it out yet.",
+  ),
+  servicePolicies: kindOf(
+    state.servicePolicies,
+    servicePolicy,
+    100,
+    "Constraints that are added to a workload when it is run or deployed.",
+  ),
+};
+
+export type Kind = keyof typeof kinds;
+export const allKinds = Object.keys(kinds) as readonly Kind[];
+export type SpecOf<K extends Kind> = (typeof kinds)[K]["value"]["schema"]["Type"];
+
+/** Objects by kind and name, as they are stored. Names are users' words: read them with {@link specIn}. */
+export type Fleet = { readonly [K in Kind]?: Readonly<Record<string, SpecOf<K>>> };
+
+const objectsOf = ({ value, name, max }: (typeof kinds)[Kind]) =>
+  Schema.Record(Schema.String, value.schema).check(
+    Schema.isMaxProperties(max, { expected: `at most ${max} objects` }),
+    Schema.makeFilter((objects) =>
+      Object.keys(objects).every((key) => Schema.is(name.schema)(key)) ? undefined : `Expected for each object ${name.rule}`,
+    ),
+  );
+
+export const Fleet = Schema.Struct(
+  Object.fromEntries(allKinds.map((kind) => [kind, Schema.optionalKey(objectsOf(kinds[kind]))])),
+) as Schema.Codec<Fleet>;
+
+export const specsIn = <K extends Kind>(fleet: Fleet, kind: K) =>
+  Object.entries(fleet[kind] ?? {}) as readonly (readonly [string, SpecOf<K>])[];
+
+export function specIn<K extends Kind>(fleet: Fleet, kind: K, name: string): SpecOf<K> | undefined {
+  const objects: Readonly<Record<string, unknown>> = fleet[kind] ?? {};
+  return Object.hasOwn(objects, name) ? (objects[name] as SpecOf<K>) : undefined;
+}
+
+export const fleetFrom = (specsOf: (kind: Kind) => readonly (readonly [string, object])[]): Fleet =>
+  Object.fromEntries(allKinds.map((kind) => [kind, Object.fromEntries(specsOf(kind).toSorted(([a], [b]) => (a < b ? -1 : 1)))]));
+
+/** A row without what the cluster has added. */
+export const specOfRow = ({ appliedBy: _appliedBy, ...spec }: { readonly appliedBy?: string }): object => spec;
+
+export const fleetOf = (world: World): Fleet =>
+  fleetFrom((kind) => Array.from(world.all<object>(kinds[kind].noun), ({ id, row }) => [id, specOfRow(row)] as const));
+
+/** "class worker". */
+export const objectText = (kind: Kind, name: string): string => `${kinds[kind].noun} ${name}`;

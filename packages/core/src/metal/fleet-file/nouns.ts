@@ -1,0 +1,92 @@
+/** A noun for each kind of object but pools, which have theirs. */
+import * as Schema from "effect/Schema";
+import { declarationEvents } from "../objects/events.ts";
+import { fileKeyOf } from "../objects/keys.ts";
+import { unpinned } from "../objects/objects.ts";
+import * as state from "../objects/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { decoded } from "../../kernel/declared-backup.ts";
+import { foreignEvent } from "../../kernel/event.ts";
+import type { BackupCodec, Noun } from "../../kernel/noun.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { consentText, newConsents } from "./consent.ts";
+import { eventOf, fleetRules } from "./decide.ts";
+import { fleetOf, kinds, specOfRow } from "./kinds.ts";
+import { inUseFault, newFaults } from "./references.ts";
+import { declarationRoutes } from "./routes.ts";
+
+type OwnKind = keyof typeof declarationEvents;
+
+export const declaredNouns: readonly Noun[] = [
+  { ...nounOf("networks", state.networks), commands: fleetRules, routes: [declarationRoutes] },
+  nounOf("diskPolicies", state.diskPolicies),
+  nounOf("profiles", state.installProfiles),
+  nounOf("classes", state.nodeClasses),
+  nounOf("rules", state.enrollmentRules),
+  nounOf("nodes", state.fixedNodes),
+  nounOf("hostDeployments", state.hostDeployments),
+  nounOf("servicePolicies", state.servicePolicies),
+];
+
+function nounOf(kind: OwnKind, table: Table<never>): Noun {
+  const { declared, removed } = declarationEvents[kind];
+  return {
+    ...(table as Table),
+    events: [declared, removed],
+    commands: [],
+    evolve: (_row, event) => {
+      if (event.type === removed.type) return undefined;
+      if (event.type !== declared.type) throw foreignEvent(table.name, event as never);
+      return holdsConsent(kind) ? { ...(event["spec"] as object), appliedBy: event["by"] } : event["spec"];
+    },
+    backup: backupOf(kind),
+  };
+}
+
+function holdsConsent(kind: OwnKind): boolean {
+  return kind === "rules" || kind === "nodes";
+}
+
+function backupOf(kind: OwnKind): BackupCodec {
+  const { name, value } = kinds[kind];
+  const Wanted = Schema.Struct({ spec: value.schema });
+  return {
+    folder: `fleet-${fileKeyOf(kind).replace("_", "-")}`,
+    v: 1,
+    upcast: {},
+    wanted: (row) => ({ spec: specOfRow(row as object) }),
+    ...(holdsConsent(kind) && { observed: (row) => ({ appliedBy: (row as state.FixedNodeRow).appliedBy }) }),
+    row: (wanted, observed) => ({ ...(wanted as typeof Wanted.Type).spec, ...(observed as object | undefined) }),
+    restore: (id, _now, wanted) => {
+      if (wanted === undefined) return [eventOf({ kind, name: id, after: null }, state.byRestore)];
+      if (!Schema.is(name.schema)(id)) return `its name is not ${name.rule}`;
+      return decoded(Wanted, wanted, ({ spec }) =>
+        (spec as { readonly system?: { readonly digest?: string } }).system?.digest === unpinned
+          ? "its image has no digest"
+          : [eventOf({ kind, name: id, after: spec }, state.byRestore)],
+      );
+    },
+    check: (before, after, changed) => {
+      if (changed.size === 0) return null;
+      const [fleet, removed] = [fleetOf(after), [...changed].filter((id) => after.get(kinds[kind].noun, id) === undefined)];
+      const [fault] = [...removed.flatMap((id) => inUseFault(after, fleet, kind, id)), ...newFaults(fleetOf(before), fleet)];
+      return fault === undefined
+        ? wideningRefusal(before, after)
+        : reject("conflict", `after this restore, ${fault.message}`, "restore the other objects too, or leave this one out");
+    },
+  };
+}
+
+/** An object that the restore leaves alone keeps its consent. That must not come to cover other data. */
+function wideningRefusal(before: World, after: World): Rejection | null {
+  const widened = newConsents(before, fleetOf(before), fleetOf(after)).find(
+    ({ kind, name, coversData }) => coversData && !state.isPaused(after.get<object>(kinds[kind].noun, name)?.row ?? {}),
+  );
+  return widened === undefined
+    ? null
+    : reject(
+        "conflict",
+        `after this restore, ${consentText(widened)} could wipe data that nobody has agreed to lose`,
+        'first apply it with approval = "manual": aether apply FILE',
+      );
+}

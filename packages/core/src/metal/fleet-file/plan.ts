@@ -1,0 +1,181 @@
+/** What applying objects would change. The route that plans and the command that applies both ask here. */
+import { hash } from "node:crypto";
+import { agents } from "../../cluster/agent/state.ts";
+import { tagText } from "../../workloads/artifact/names.ts";
+import { artifacts } from "../../workloads/artifact/state.ts";
+import { faultIf, fileKeyOf, type Fault } from "../objects/keys.ts";
+import { unpinned, type System } from "../objects/objects.ts";
+import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
+import type { World } from "../../kernel/world.ts";
+import { poolAmong } from "../../workloads/pool/state.ts";
+import { consentText, newConsents, type Consent } from "./consent.ts";
+import { allKinds, fleetFrom, fleetOf, kinds, objectText, specIn, specsIn, type Fleet, type Kind } from "./kinds.ts";
+import { inUseFault, newFaults, takenAddresses } from "./references.ts";
+
+export interface Change {
+  readonly kind: Kind;
+  readonly name: string;
+  /** Null: it is new, or is removed. When both are the same, only the consent is recorded anew. */
+  readonly before: object | null;
+  readonly after: object | null;
+}
+
+export interface FleetPlan {
+  /** It changes when any declared object does, or what the plan would change, or what it warns of: a revision answers the question about those. */
+  readonly revision: string;
+  readonly changes: readonly Change[];
+  /** With any, nothing can be applied. */
+  readonly faults: readonly Fault[];
+  /** What a person should agree to first. */
+  readonly warnings: readonly string[];
+  /** How many declared objects the files do not have. */
+  readonly unlisted: number;
+}
+
+/** All objects together, as JSON with room for each one's event. So they always fit into one request and one entry. */
+const [fleetBytesMax, eventBytes] = [900_000, 128];
+/** Each is held against every disk or card of a machine, so their number bounds the time of a match. */
+const deviceConditionsMax = 1_000;
+
+export function planFleet(world: World, given: Fleet, prune: boolean): FleetPlan {
+  const before = fleetOf(world);
+  const { wanted, unknownArtifacts } = pinned(world, before, given);
+  const unlisted = (kind: Kind) => specsIn(before, kind).filter(([name]) => specIn(wanted, kind, name) === undefined);
+  const after = fleetFrom((kind) => [...specsIn(wanted, kind), ...(prune ? [] : unlisted(kind))]);
+  const consents = newConsents(world, before, after);
+  const consenting = new Set(consents.map(consentText));
+  const changes = allKinds.flatMap((kind) =>
+    Object.keys({ ...before[kind], ...after[kind] })
+      .toSorted()
+      .map((name): Change => ({
+        kind,
+        name,
+        before: specIn(before, kind, name) ?? null,
+        after: specIn(after, kind, name) ?? null,
+      }))
+      .filter((change) => !isSameJson(change.before, change.after) || consenting.has(objectText(kind, change.name))),
+  );
+  const removed = changes.filter((change) => change.after === null);
+  const versions = allKinds.map((kind) =>
+    specsIn(before, kind).map(([name]) => [name, world.get(kinds[kind].noun, name)?.index]),
+  );
+  const warnings = [
+    ...told(
+      removed.map(({ kind, name }) => objectText(kind, name)),
+      "this removes",
+    ),
+    ...consentWarnings(consents),
+    ...(changes.some(({ kind }) => kind === "pools" || kind === "classes") ? nodeWarnings(world, before, after) : []),
+  ];
+  return {
+    revision: hash("sha256", canonicalJson([versions, changes, warnings])).slice(0, 16),
+    changes,
+    faults: [
+      ...unknownArtifacts,
+      ...newFaults(before, after),
+      ...takenAddresses(world, before, after),
+      ...removed.flatMap(({ kind, name }) => inUseFault(world, after, kind, name)),
+      ...limitFaults(after),
+    ],
+    warnings,
+    unlisted: allKinds.flatMap(unlisted).length,
+  };
+}
+
+/** The objects with a digest for each image. */
+function pinned(
+  world: World,
+  before: Fleet,
+  given: Fleet,
+): { readonly wanted: Fleet; readonly unknownArtifacts: readonly Fault[] } {
+  const unknownArtifacts: Fault[] = [];
+  const wanted = fleetFrom((kind) => {
+    if (kind !== "profiles" && kind !== "hostDeployments") return specsIn(given, kind);
+    return specsIn(given, kind).map(([name, spec]) => {
+      const { system } = spec;
+      if (system.driver !== "image" || isSameJson(system, specIn(before, kind, name)?.system)) return [name, spec];
+      const digest = digestOf(world, system);
+      if (digest !== undefined) return [name, { ...spec, system: { ...system, digest } }];
+      unknownArtifacts.push({
+        path: [fileKeyOf(kind), name, "system", "artifact"],
+        message: `there is no artifact ${system.artifact}${system.digest === unpinned ? "" : " with this digest"}`,
+        hint: "see: aether artifact list; to add one: aether artifact upload FILE",
+      });
+      return [name, spec];
+    });
+  });
+  return { wanted, unknownArtifacts };
+}
+
+/** Of the newest version, where none is named. */
+function digestOf(world: World, { artifact, digest }: Extract<System, { driver: "image" }>): string | undefined {
+  const tagged = world
+    .by(artifacts, artifact.includes(":") ? "tag" : "name", artifact)
+    .filter(({ id }) => digest === unpinned || id === digest)
+    .flatMap(({ id, row }) =>
+      row.tags
+        .filter((tag) => !tag.temporary && [tag.name, tagText(tag)].includes(artifact))
+        .map(({ uploaded }) => ({ id, uploaded })),
+    );
+  return tagged.toSorted((a, b) => b.uploaded - a.uploaded)[0]?.id;
+}
+
+function consentWarnings(consents: readonly Consent[]): readonly string[] {
+  const covering = (data: boolean) => consents.filter(({ coversData }) => coversData === data).map(consentText);
+  return [
+    ...told(
+      covering(false),
+      "you consent to the installation, without further approval, of machines with empty disks that match",
+    ),
+    ...told(covering(true), "you consent to WIPING DISKS THAT HOLD DATA, without further approval, on machines that match"),
+  ];
+}
+
+function nodeWarnings(world: World, before: Fleet, after: Fleet): readonly string[] {
+  const selecting = (fleet: Fleet) =>
+    specsIn(fleet, "pools")
+      .flatMap(([id, row]) => (Object.keys(row.selector).length > 0 ? [{ id, row }] : []))
+      .toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const [nodes, was, will] = [world.by(agents, "standing", "active"), selecting(before), selecting(after)];
+  const runs = (fleet: Fleet, name: string) => specIn(fleet, "classes", name)?.runsWorkloads !== false;
+  const moved = nodes.filter(({ row }) => poolAmong(was, row.profile) !== poolAmong(will, row.profile));
+  const idled = nodes.filter(({ row }) => runs(before, row.profile.class) && !runs(after, row.profile.class));
+  return [
+    ...told(
+      moved.map(({ id }) => id),
+      "workloads may have to leave nodes that change their pool:",
+    ),
+    ...told(
+      idled.map(({ id }) => id),
+      "workloads must leave nodes whose class runs none:",
+    ),
+  ];
+}
+
+const told = (names: readonly string[], lead: string): readonly string[] =>
+  names.length === 0 ? [] : [`${lead} ${names.slice(0, 5).join(", ")}${names.length > 5 ? ` and ${names.length - 5} more` : ""}`];
+
+function limitFaults(after: Fleet): readonly Fault[] {
+  const hint = "remove objects from the files, and apply them with --prune";
+  const entries = specsIn(after, "rules").flatMap(([, { match }]) => [...(match.disks ?? []), ...(match.nics ?? [])]);
+  const conditions = entries.flatMap((entry) => Object.keys(entry).filter((key) => key !== "count")).length;
+  const bytes =
+    new TextEncoder().encode(JSON.stringify(after)).length + eventBytes * allKinds.flatMap((kind) => specsIn(after, kind)).length;
+  return [
+    ...allKinds.flatMap((kind) =>
+      faultIf(
+        specsIn(after, kind).length > kinds[kind].max,
+        [],
+        `a cluster has at most ${kinds[kind].max} ${fileKeyOf(kind)}`,
+        hint,
+      ),
+    ),
+    ...faultIf(
+      conditions > deviceConditionsMax,
+      [],
+      `the rules have ${conditions} conditions on disks and cards; the most is ${deviceConditionsMax}`,
+      hint,
+    ),
+    ...faultIf(bytes > fleetBytesMax, [], `the objects would take ${bytes} bytes, and a cluster holds ${fleetBytesMax}`, hint),
+  ];
+}

@@ -1,0 +1,103 @@
+/** The JSON Schema of fleet files, and the tables of docs/fleet-reference.md. */
+import { fileKeyOf, type Key, type Keys, type Value } from "../objects/keys.ts";
+import { systemKey } from "../objects/objects.ts";
+import { diskTraits, machineTraits, nicTraits } from "../objects/traits.ts";
+import { allKinds, kinds } from "./kinds.ts";
+import { inlineToml } from "./write.ts";
+
+/** For editors: it knows keys, types and ranges. Conditions, addresses and references are checked by `aether apply`. */
+export function fleetJsonSchema(): object {
+  const objects = allKinds.map((kind) => {
+    const { doc, name, max, value } = kinds[kind];
+    return [
+      fileKeyOf(kind),
+      {
+        description: doc,
+        type: "object",
+        propertyNames: name.json,
+        maxProperties: max,
+        additionalProperties: jsonSchemaOf(value),
+      },
+    ] as const;
+  });
+  return {
+    $schema: "http://json-schema.org/draft-07/schema#",
+    title: "Aether fleet file",
+    type: "object",
+    properties: { $schema: { type: "string" }, ...Object.fromEntries(objects) },
+    additionalProperties: false,
+  };
+}
+
+function jsonSchemaOf({ json, forms, item, keys, aliases = {} }: Value): object {
+  if (forms !== undefined) return { anyOf: Object.values(forms.tables).map(jsonSchemaOf) };
+  if (item !== undefined) return { type: "array", items: jsonSchemaOf(item), ...json };
+  if (keys === undefined) return { ...json };
+  const properties = [
+    ...Object.entries(keys).map(
+      ([name, key]) => [fileKeyOf(name), { description: key.doc, default: key.default, ...jsonSchemaOf(key) }] as const,
+    ),
+    ...Object.entries(aliases).map(
+      ([name, { key }]) => [name, { description: `Another spelling of ${key}.`, type: "object" }] as const,
+    ),
+  ];
+  const required = Object.entries(keys).flatMap(([name, key]) => (isRequired(key) ? [fileKeyOf(name)] : []));
+  return {
+    type: "object",
+    properties: Object.fromEntries(properties),
+    ...(required.length > 0 && { required }),
+    additionalProperties: false,
+  };
+}
+
+const isRequired = (key: Key): boolean => !key.isOptional && key.default === undefined;
+
+/** Keys that several objects have stand in tables of their own. */
+const shared: readonly (readonly [title: string, about: string, keys: Keys])[] = [
+  ...Object.entries(systemKey.forms?.tables ?? {}).map(
+    ([driver, { keys = {} }]) => [`System: ${driver}`, "Keys of `system`.", keys] as const,
+  ),
+  ["Machine traits", "Each takes a [condition](fleet-files.md#conditions).", machineTraits],
+  ["Disk traits", "The root device hints of Ironic. Each takes a [condition](fleet-files.md#conditions).", diskTraits],
+  ["Card traits", "Each takes a [condition](fleet-files.md#conditions).", nicTraits],
+];
+const sharedTitle = (key: Key): string | undefined => shared.find(([, , keys]) => Object.values(keys).includes(key))?.[0];
+
+export const renderReference = (): string =>
+  [
+    ...allKinds.map((kind) => {
+      const { doc, max, value } = kinds[kind];
+      return section(
+        `[${fileKeyOf(kind)}.NAME]`,
+        `${doc} At most ${max}.`,
+        rowsOf(value.keys ?? {}, "", (key) => sharedTitle(key) === undefined),
+      );
+    }),
+    ...shared.map(([title, about, keys]) =>
+      section(
+        title,
+        about,
+        rowsOf(keys, "", () => true),
+      ),
+    ),
+  ].join("\n");
+
+const section = (title: string, about: string, rows: readonly string[]): string =>
+  `## ${title}\n${about}\n\n| key, with an example | meaning | value | when left out |\n|---|---|---|---|\n${rows.join("")}`;
+
+function rowsOf(keys: Keys, prefix: string, isListed: (key: Key) => boolean): readonly string[] {
+  return Object.entries(keys)
+    .filter(([, key]) => isListed(key))
+    .flatMap(([name, key]) => {
+      const [path, inner] = [prefix + fileKeyOf(name), (key.item ?? key).keys ?? {}];
+      const parts = [inner, ...Object.values(key.forms?.tables ?? {}).map((form) => form.keys ?? {})].flatMap((each) =>
+        Object.values(each),
+      );
+      const links = [...new Set(parts.flatMap((part) => sharedTitle(part) ?? []))].map(
+        (title) => `[${title}](#${title.toLowerCase().replaceAll(/\W+/g, "-")})`,
+      );
+      const otherwise = isRequired(key) ? "**required**" : key.default === undefined ? "none" : `\`${inlineToml(key.default)}\``;
+      const row = `| \`${path} = ${key.example}\` | ${key.doc} | ${[key.rule, ...links].join("; ")} | ${otherwise} |\n`;
+      return [row, ...rowsOf(inner, `${path}${key.item === undefined ? "" : "[]"}.`, isListed)];
+    });
+}

@@ -1,0 +1,123 @@
+/** Planning, applying and reading what fleet files declare. */
+import * as Schema from "effect/Schema";
+import { isPaused } from "../objects/state.ts";
+import { reject } from "../../kernel/command.ts";
+import { nearest } from "../../kernel/nearest.ts";
+import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import type { World } from "../../kernel/world.ts";
+import { ApplyFleet, applyFields, planFields } from "./commands.ts";
+import { levelRefusal } from "./decide.ts";
+import { allKinds, Fleet, fleetOf, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
+import { planFleet } from "./plan.ts";
+import { machinesUsing, referencesIn } from "./references.ts";
+
+const Text = Schema.String;
+const KindName = Schema.Literals(allKinds);
+const Spec = Schema.Unknown as Schema.Codec<object>;
+const objects = named("Fleet", Fleet);
+
+const Declared = named(
+  "DeclaredObject",
+  /** `usedBy`: the objects that name it. `machines`: how many are assigned with it. `paused`: its automatic approval is, by a restore. */
+  Schema.Struct({
+    name: Text,
+    version: Count,
+    changed: Count,
+    spec: Spec,
+    usedBy: Schema.Array(Text),
+    machines: Count,
+    paused: Schema.optionalKey(Schema.Boolean),
+  }),
+);
+export type Declared = typeof Declared.Type;
+
+const Plan = named(
+  "FleetPlan",
+  Schema.Struct({
+    revision: Text,
+    changes: Schema.Array(Schema.Struct({ kind: KindName, name: Text, before: Schema.NullOr(Spec), after: Schema.NullOr(Spec) })),
+    faults: Schema.Array(Schema.Struct({ path: Schema.Array(Schema.Union([Text, Count])), message: Text, hint: Text })),
+    warnings: Schema.Array(Text),
+    unlisted: Count,
+  }),
+);
+
+export const declarationRoutes = routeGroup(
+  "declarations",
+  "The objects of fleet files, with defaults filled in and sizes in bytes.",
+  {
+    all: route({
+      method: "GET",
+      path: "/v1/declarations",
+      roles: readers,
+      summary: "All declared objects",
+      query: consistency,
+      success: named("Declarations", Schema.Struct({ index: Count, objects })),
+      read: (world, { index }) => ({ index, objects: fleetOf(world) }),
+    }),
+    plan: route({
+      method: "POST",
+      path: "/v1/declarations/plan",
+      roles: ["operator"],
+      summary: "What applying these objects would change, and the revision of that plan",
+      description: "It changes nothing.",
+      payload: Schema.Struct({ ...planFields, objects }),
+      success: Plan,
+      read: (world, { payload }) => levelRefusal(world) ?? planFleet(world, payload.objects, payload.prune),
+    }),
+    apply: route({
+      method: "PUT",
+      path: "/v1/declarations",
+      roles: ["operator"],
+      summary: "Apply these objects in one entry, if their plan still has this revision",
+      payload: Schema.Struct({ ...applyFields, objects }),
+      success: Written,
+      command: (world, { payload }) => levelRefusal(world) ?? ApplyFleet.unparsed("fleet", payload),
+      readFirst: true,
+    }),
+    list: route({
+      method: "GET",
+      path: "/v1/declarations/{kind}",
+      roles: readers,
+      summary: "The objects of one kind, and what uses them",
+      params: { kind: KindName },
+      query: consistency,
+      success: named("DeclaredObjects", Schema.Struct({ index: Count, objects: Schema.Array(Declared) })),
+      read: (world, { params, index }) => ({ index, objects: declaredOf(world, params.kind) }),
+    }),
+    get: route({
+      method: "GET",
+      path: "/v1/declarations/{kind}/{name}",
+      roles: readers,
+      summary: "One object",
+      params: { kind: KindName, name: Text },
+      query: consistency,
+      success: Declared,
+      read: (world, { params: { kind, name } }) => {
+        const all = declaredOf(world, kind);
+        const near = nearest(
+          name.slice(0, 64),
+          all.map((object) => object.name),
+        );
+        const hint = near === undefined ? "see: aether fleet export" : `did you mean ${near}?`;
+        return (
+          all.find((object) => object.name === name) ??
+          reject("not_found", `there is no ${objectText(kind, name.slice(0, 64))}`, hint)
+        );
+      },
+    }),
+  },
+);
+
+function declaredOf(world: World, kind: Kind): readonly Declared[] {
+  const fleet = fleetOf(world);
+  const users = Map.groupBy(referencesIn(fleet), ({ to }) => objectText(...to));
+  return specsIn(fleet, kind).map(([name, spec]) => {
+    const { version = 0, at = 0, row = {} } = world.get<object>(kinds[kind].noun, name) ?? {};
+    const usedBy = users.get(objectText(kind, name))?.map(({ from }) => objectText(...from)) ?? [];
+    const machines =
+      kind === "rules" || kind === "nodes" ? world.countBy("machine", "rule", name) : machinesUsing(world, fleet, kind, name);
+    return { name, version, changed: at, spec, usedBy, machines, ...(isPaused(row) && { paused: true }) };
+  });
+}

@@ -1,0 +1,26 @@
+/** Ejects the image that a machine was booted from, once the machine is active: it holds a join token. */
+import { changedIds, type Controller } from "../../kernel/controller.ts";
+import { machines } from "../machine/state.ts";
+import { RequestBoot } from "../../fencing/power/commands.ts";
+import { refusalOf } from "../../fencing/power/decide.ts";
+import { powers } from "../../fencing/power/state.ts";
+import { targetOf } from "./target.ts";
+
+export const virtualMediaController: Controller = {
+  name: "virtual-media",
+  watches: [machines.name],
+  reconcile: (world, wakeup) => {
+    if (world.count(powers) === 0) return [];
+    const ids = wakeup.sweep ? world.by(machines, "phase", "active").map(({ id }) => id) : changedIds(wakeup, machines.name);
+    return ids.flatMap((id) => {
+      const machine = world.get(machines, id);
+      const target = machine?.row.phase === "active" ? targetOf(world, machine) : null;
+      if (machine === undefined || target === null) return [];
+      const [newest] = [id, target]
+        .flatMap((name) => world.get(powers, name)?.row ?? [])
+        .toSorted((a, b) => b.requested.index - a.requested.index);
+      const isInserted = newest?.state === "done" && newest.boot?.from === "image" && newest.since < machine.row.since;
+      return isInserted && refusalOf(world, target, "on") === null ? RequestBoot.of(target, { boot: { from: "eject" } }) : [];
+    });
+  },
+};

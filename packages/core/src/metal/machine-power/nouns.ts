@@ -1,0 +1,11 @@
+/** The noun `power`, with what it does for machines. */
+import type { Noun } from "../../kernel/noun.ts";
+import { power as ofNodes } from "../../fencing/power/power.ts";
+import { virtualMediaController } from "./controller.ts";
+import { machinePowerRoutes } from "./routes.ts";
+
+export const power: Noun = {
+  ...ofNodes,
+  controller: virtualMediaController,
+  routes: [...(ofNodes.routes ?? []), machinePowerRoutes],
+};

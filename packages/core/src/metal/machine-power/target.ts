@@ -1,0 +1,13 @@
+/** Under which name a machine is switched (docs/internals/fence-api.md). */
+import { agents } from "../../cluster/agent/state.ts";
+import { isNode } from "../../fencing/levels/state.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import type { MachineRow } from "../machine/state.ts";
+
+/** Its node's while it has one, so that the node's guards hold; else its own. Null: another box has its name. */
+export function targetOf(world: World, { id, row }: Stored<MachineRow>): string | null {
+  const node = row.assignment?.node;
+  const agent = node === undefined ? undefined : world.get(agents, node)?.row;
+  if (node !== undefined && row.agentKey !== null && agent?.key === row.agentKey) return node;
+  return isNode(world, id) && world.get(agents, id)?.row.left !== true ? null : id;
+}

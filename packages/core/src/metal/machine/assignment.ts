@@ -1,0 +1,112 @@
+/** From the rules, or an operator's choice, to the node that a machine is to be. */
+import { labelsMax } from "../../kernel/labels.ts";
+import { isMemberName, standingOf } from "../../cluster/agent/state.ts";
+import { allocateAddress, planNetwork, type NetworkPlan } from "../objects/addresses.ts";
+import { planDisks, type DiskPlan } from "../objects/disks.ts";
+import { matchRules, nodeNameFor, shortfalls, type Matched } from "../objects/matching.ts";
+import { enrollmentRules, fixedNodes, nodeClasses, resolveClass, type ResolvedClass } from "../objects/state.ts";
+import type { MachineInventory } from "../hardware/inventory.ts";
+import { isInSubnet, parseIp, parseSubnet } from "../hardware/ip.ts";
+import type { NodeAssignment } from "../install-protocol/objects.ts";
+import { members } from "../../cluster/member/state.ts";
+import type { Draft } from "./draft.ts";
+import { agentOf } from "./its-node.ts";
+import { machines } from "./state.ts";
+import type { Wait } from "./waits.ts";
+
+/** All that a plan is made from. */
+export interface Assigned {
+  readonly assignment: NodeAssignment;
+  readonly resolved: ResolvedClass;
+  readonly disks: DiskPlan;
+  readonly network: NetworkPlan;
+  readonly consent: Matched["consent"];
+}
+
+type Wanted = Omit<NodeAssignment, "node"> & Pick<Matched, "namePattern" | "consent">;
+
+/** What the machine would be given now. It keeps the name and the address that it has, as long as they fit. */
+export function assign(d: Draft): Assigned | Wait {
+  const { facts } = d;
+  if (facts === undefined) return { for: "its facts", next: `aether machine inspect ${d.id}` };
+  const held = (why: string): Wait => ({ for: `an operator: ${why}`, next: `aether fleet enrollment explain ${d.id}` });
+  const wanted = wantedOf(d, facts);
+  if (typeof wanted === "string") return held(wanted);
+  const resolved = resolveClass(d.world, wanted.class);
+  if (typeof resolved === "string") return held(resolved);
+  const lacks = shortfalls(resolved.nodeClass, facts);
+  if (lacks.length > 0) return held(`it is too small for class ${wanted.class} (${lacks.join("; ")})`);
+  if (facts.firmware.mode !== "uefi") return held("it has booted in legacy BIOS mode; switch its firmware to UEFI");
+  const disks = planDisks(resolved.diskPolicy, facts.disks);
+  if ("fault" in disks) return held(`${disks.message}; ${disks.hint}`);
+  const node = nameFor(d, wanted);
+  if ("fault" in node) return held(node.fault);
+  const address = addressFor(d, wanted, resolved);
+  if (address === undefined) return held(`network ${resolved.names.network} has no free address for it`);
+  const network = planNetwork(resolved.network, facts.nics, address, d.row.boot?.address);
+  if (typeof network === "string") return held(network);
+  const labels = { ...resolved.nodeClass.labels, ...wanted.labels };
+  if (Object.keys(labels).length > labelsMax) return held(`its class and its rule give it more than ${labelsMax} labels`);
+  const { pool, failureDomain, source, rule, consent } = wanted;
+  const assignment = { node: node.name, class: wanted.class, pool, labels, failureDomain, address, source, rule };
+  return { assignment, resolved, disks, network, consent };
+}
+
+/** Without those that come from its class, so that the next installation takes them from the class that it has then. */
+export function ownLabels({ row, world }: Draft, has: Pick<NodeAssignment, "class" | "labels"> | null): NodeAssignment["labels"] {
+  const { source, rule } = row.assignment ?? {};
+  const declared = source === "rule" ? world.get(enrollmentRules, rule ?? "") : world.get(fixedNodes, rule ?? "");
+  const [ofClass, own] = [
+    world.get(nodeClasses, has?.class ?? "")?.row.labels ?? {},
+    { ...declared?.row.labels, ...row.choice?.labels },
+  ];
+  return Object.fromEntries(
+    Object.entries(has?.labels ?? {}).filter(([key]) => Object.hasOwn(own, key) || !Object.hasOwn(ofClass, key)),
+  );
+}
+
+function wantedOf({ id, row, world }: Draft, facts: MachineInventory): Wanted | string {
+  const matched = matchRules(world, facts);
+  if (row.choice !== null) {
+    const { node, ...chosen } = row.choice;
+    const failureDomain = chosen.labels["failure-domain"] ?? null;
+    const address = matched.outcome === "matched" && matched.class === chosen.class ? matched.address : null;
+    return { ...chosen, failureDomain, address, source: "operator", rule: null, namePattern: node ?? id, consent: null };
+  }
+  return matched.outcome === "matched" ? { ...matched, rule: matched.name } : `${matched.message}; ${matched.hint}`;
+}
+
+function nameFor(d: Draft, { source, rule, namePattern }: Wanted): ReturnType<typeof nodeNameFor> {
+  const { id, row, world } = d;
+  const isTaken = (name: string): boolean => {
+    const agent = d.agentNamed(name);
+    const isInUse =
+      agent !== undefined && agent !== agentOf(d) && (standingOf(agent) === "active" || (agent.managed && !agent.left));
+    const isOthers =
+      world.by(machines, "node", name).some((each) => each.id !== id) || (name !== id && world.get(machines, name) !== undefined);
+    return isInUse || isOthers || isMemberName(name) || world.get(members, name)?.row.left === false;
+  };
+  const has = row.assignment;
+  if (source === "rule" && has?.source === source && has.rule === rule && !isTaken(has.node)) return { name: has.node };
+  const alike = source === "rule" ? [...world.all(enrollmentRules)].filter((each) => each.row.name === namePattern) : [];
+  const inUse = alike.reduce((sum, each) => sum + world.countBy(machines, "rule", each.id), 0);
+  return nodeNameFor(world, { source: source === "rule" ? source : "fixed-node", namePattern }, row.identity, isTaken, inUse);
+}
+
+/** Null for DHCP; undefined when there is none to have. */
+function addressFor({ id, row, world }: Draft, wanted: Wanted, { network, names }: ResolvedClass): string | null | undefined {
+  const subnet = parseSubnet(network.static?.subnet ?? "");
+  if (subnet === null) return null;
+  const isTaken = (address: string): boolean => world.by(machines, "address", address).some((each) => each.id !== id);
+  if (wanted.address !== null) return isTaken(wanted.address) ? undefined : wanted.address;
+  const has = row.assignment?.address ?? "";
+  if (isInSubnet(parseIp(has), subnet)) return has;
+  const inUse = [...world.all(nodeClasses)].reduce((sum, { id: name }) => {
+    const other = resolveClass(world, name);
+    return typeof other !== "string" && other.names.network === names.network
+      ? sum + world.countBy(machines, "addressed", name)
+      : sum;
+  }, 0);
+  const isUsed = (address: string): boolean => isTaken(address) || world.countBy(machines, "kept", address) > 0;
+  return allocateAddress(world, network, isUsed, inUse) ?? undefined;
+}

@@ -1,0 +1,59 @@
+/** Advances the machines that a change or a deadline concerns. An installer's and an operator's commands advance their machine themselves. */
+import { agents } from "../../cluster/agent/state.ts";
+import { artifacts } from "../../workloads/artifact/state.ts";
+import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../objects/state.ts";
+import { disruptions } from "../../cluster/disruption/state.ts";
+import { imageTokens } from "../image-token/state.ts";
+import { changedIds, type Controller, type Wakeup } from "../../kernel/controller.ts";
+import type { World } from "../../kernel/world.ts";
+import { allMembers, members } from "../../cluster/member/state.ts";
+import { advance } from "./advance.ts";
+import { AdvanceMachine } from "./commands.ts";
+import { Draft } from "./draft.ts";
+import { machinesSharing } from "./identity.ts";
+import { machines } from "./state.ts";
+import { phases, type Phase } from "./transitions.ts";
+
+const declared = [enrollmentRules, fixedNodes, nodeClasses, installProfiles, diskPolicies, networks].map(({ name }) => name);
+
+export const machineController: Controller = {
+  name: "machines",
+  watches: [machines.name, agents.name, artifacts.name, imageTokens.name, "volume", disruptions.name, members.name, ...declared],
+  reconcile: (world, wakeup, now) =>
+    [...new Set(concerned(world, wakeup))].flatMap((id) => {
+      if (world.get(machines, id) === undefined) return [];
+      const d = Draft.toRead(world, id, now);
+      advance(d);
+      return d.events.length === 0 ? [] : [AdvanceMachine.of(id, {})];
+    }),
+};
+
+function concerned(world: World, wakeup: Wakeup): readonly string[] {
+  if (world.count(machines) === 0) return [];
+  const inPhases = (...some: readonly Phase[]) => some.flatMap((phase) => world.by(machines, "phase", phase).map(({ id }) => id));
+  if (wakeup.sweep) return inPhases(...phases);
+  const changed = (noun: string) => changedIds(wakeup, noun);
+  const isSystem = (digest: string): boolean => world.countBy(installProfiles, "artifact", digest) > 0;
+  const isDeclaredAnew = declared.some((noun) => changed(noun).length > 0) || changed(artifacts.name).some(isSystem);
+  const own = changed(machines.name).flatMap((id) => world.get(machines, id) ?? []);
+  const revoked = changed(imageTokens.name).filter((id) => world.get(imageTokens, id)?.row.revoked === true);
+  // These free a name, an address or an identity.
+  const isFreed =
+    own.length < changed(machines.name).length ||
+    own.some(({ row }) => row.phase === "retired" || (row.assignment === null && row.finished !== null)) ||
+    changed(agents.name).some(
+      (name) => world.get(agents, name)?.row.left !== false && world.countBy(machines, "node", name) === 0,
+    );
+  // The rescue of a member waits for the quorum and the budget.
+  const mayBeSpared = changed(disruptions.name).length + changed(members.name).length > 0 ? allMembers(world) : [];
+  return [
+    ...mayBeSpared.flatMap(({ name }) => world.by(machines, "node", name).map(({ id }) => id)),
+    ...wakeup.due.flatMap(({ noun, id }) => (noun === machines.name ? [id] : [])),
+    ...changed(agents.name).flatMap((name) => world.by(machines, "node", name).map(({ id }) => id)),
+    ...revoked.flatMap((token) => world.by(machines, "token", token).map(({ id }) => id)),
+    ...own.flatMap(({ row }) => (row.serves ? machinesSharing(world, row.identity) : [])),
+    ...(isDeclaredAnew ? inPhases("inspected", "commissioned", "install-pending", "reprovisioning") : []),
+    ...(isFreed ? inPhases("inspected") : []),
+    ...(changed("volume").length > 0 ? inPhases("draining", "reprovisioning") : []),
+  ];
+}

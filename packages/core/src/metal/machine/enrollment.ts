@@ -1,0 +1,173 @@
+/** The rules of how a machine comes and what it says of itself: through its installer, or through its agent. */
+import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
+import { nodeClasses } from "../objects/state.ts";
+import { changeText, diffInventories, inventoryDigest } from "../hardware/changes.ts";
+import { identityKeys, identityOf } from "../hardware/identity.ts";
+import type { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
+import { ImageTokenUsed } from "../image-token/events.ts";
+import { imageTokens, imageTokenState } from "../image-token/state.ts";
+import { systemDigest } from "../install-protocol/calls.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
+import { isNewer } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { advance } from "./advance.ts";
+import { AnnounceMachine, RecordMachineFacts, ReportMachine } from "./commands.ts";
+import { Draft } from "./draft.ts";
+import * as events from "./events.ts";
+import { isSameMachine, machinesWith } from "./identity.ts";
+import { inventories, InventoryForgotten, inventoryId, InventoryStored, type InventoryRow } from "./inventories.ts";
+import { agentOf, nodeOf } from "./its-node.ts";
+import { inventoriesKept, machinesMax } from "./limits.ts";
+import { orderOf } from "./orders.ts";
+import { findMachine, isBootRevoked, machines, type MachineRow } from "./state.ts";
+
+const newImage = "build an image with a new token: aether image build";
+
+export const announceAgain = reject("unauthenticated", "no machine is known by this boot's key", "announce the machine again");
+export const tooManyMachines = reject(
+  "too_many",
+  `a cluster has at most ${machinesMax} machines`,
+  "aether machine forget MACHINE removes retired ones",
+);
+
+/** A rule for the installer that speaks for the machine. */
+export const forInstaller =
+  <C extends Command & { readonly key: string }>(rule: (d: Draft, command: C) => Decision): Decide<C> =>
+  (world, command, context) => {
+    const row = world.get(machines, command.id)?.row;
+    const speaks = row?.boot?.key === command.key && !isBootRevoked(world, row);
+    return speaks ? rule(new Draft(world, command.id, context), command) : announceAgain;
+  };
+
+/** The draft's events, and the steps that follow from them. */
+export function decided(d: Draft, answer?: unknown): Decision {
+  advance(d);
+  return answer === undefined ? { events: d.events } : { events: d.events, answer };
+}
+
+/** Why a token admits no box at all, or null. A member asks before it troubles the leader. */
+export function tokenRefusal(world: World, hash: string): Rejection | null {
+  const token = world.get(imageTokens, tokenIdOf(hash))?.row;
+  if (token?.hash !== hash) return reject("forbidden", "the image's token is unknown to this cluster", newImage);
+  return token.revoked ? reject("forbidden", `image token ${tokenIdOf(hash)} was revoked`, newImage) : null;
+}
+
+export const enrollmentRules = [
+  AnnounceMachine.decidedBy((world, { hash, key, identity: given, boot, address }, context) => {
+    const [tokenId, identity] = [tokenIdOf(hash), identityOf(given)];
+    const [token, refusal] = [world.get(imageTokens, tokenId)?.row, tokenRefusal(world, hash)];
+    if (token === undefined || refusal !== null) return refusal ?? announceAgain;
+    const [speaking] = world.by(machines, "boot", key);
+    if (speaking !== undefined) return { events: [], answer: { machine: speaking.id } };
+    const known = knownMachine(world, identity);
+    if (known !== undefined && "rejected" in known) return known;
+    const state = imageTokenState(world, token, context.at);
+    if (state !== "valid" && (known === undefined || !admitsOldToken(known.row, tokenId))) {
+      const ended = state === "outdated" ? "is from before a rotation or a recovery" : "has expired";
+      return reject(
+        "forbidden",
+        `image token ${tokenId} ${state === "used" ? `has enrolled its ${token.uses} machines` : ended}`,
+        newImage,
+      );
+    }
+    const d = new Draft(world, known?.id ?? freshName(world, identity, context.bits), context);
+    if (known === undefined) {
+      if (world.count(machines) >= machinesMax) return tooManyMachines;
+      d.add(events.MachineDiscovered.of(d.id, { identity, token: tokenId, cluster: d.cluster }));
+      d.events.push(ImageTokenUsed.of(tokenId, { machine: d.id }));
+    }
+    if (d.row.replaced.includes(key)) {
+      if (d.row.clash === null) d.add(events.InstallersClashed.of(d.id, { address }));
+      return decided(d, {
+        refused: reject("conflict", `another installer has the identity of machine ${d.id}`, `aether machine show ${d.id}`),
+      });
+    }
+    d.add(events.InstallerBooted.of(d.id, { key, boot, address, token: tokenId }));
+    return decided(d, { machine: d.id });
+  }),
+  RecordMachineFacts.decidedBy(
+    forInstaller((d, { facts }) => {
+      if (orderOf(d).order !== "inspect") return decided(d);
+      if (!isSameMachine(d.row.identity, identityOf(facts.identity)))
+        return reject("invalid", `these are not the facts of machine ${d.id}`, "send the identity that was announced");
+      recordFacts(d, facts, "installer");
+      return decided(d);
+    }),
+  ),
+  ReportMachine.decidedBy((world, { id, stamp, state: { facts, ...said } }, context) => {
+    const d = new Draft(world, id, context);
+    if (world.get(machines, id) === undefined || nodeOf(d) !== context.actor.name || agentOf(d)?.revoked !== false)
+      return reject("forbidden", `agent ${context.actor.name} may not speak for machine ${id}`);
+    const { report, plan } = d.row;
+    if (!isNewer(stamp, report?.stamp)) return reject("stale", `machine ${id} has sent a newer receipt`);
+    if (d.row.inspecting || !isSameJson({ ...report, stamp: report?.stamp.boot }, { ...said, stamp: stamp.boot }))
+      d.add(events.MachineSystemReported.of(id, { stamp, ...said }));
+    // The installer's receipt was lost, and the running system proves as much.
+    if (d.row.phase === "installing" && plan?.action === "install") {
+      const system = { profile: plan.profile, digest: systemDigest(plan.system), plan: plan.digest };
+      d.add(events.MachineInstalled.of(id, { system, disk: plan.root }));
+    }
+    if (facts !== null) recordFacts(d, facts, "agent");
+    return decided(d);
+  }),
+];
+
+function knownMachine(world: World, identity: MachineIdentity) {
+  if (identityKeys(identity).length === 0)
+    return reject("invalid", "the machine has no UUID, serial number or network card to be known by", "give it one of them");
+  const all = machinesWith(world, identity);
+  const [known, twin] = all.filter(({ row }) => row.phase !== "retired");
+  if (twin !== undefined)
+    return reject("conflict", `the machines ${known?.id} and ${twin.id} both have this identity`, "retire one of them");
+  const retired = known === undefined ? all[0] : undefined;
+  return retired === undefined
+    ? known
+    : reject("conflict", `machine ${retired.id} is retired`, `to use it again: aether machine forget ${retired.id}`);
+}
+
+/**
+ * A token that is expired, outdated or used up enrolls nothing. It still boots the machines that came with it, those that an operator has
+ * asked for, and those with a system, which are only told to boot it.
+ */
+const admitsOldToken = (row: MachineRow, tokenId: string): boolean =>
+  row.token === tokenId || row.serves || row.phase === "installed" || row.request !== null || row.consent?.rule === null;
+
+/** The end of its lowest MAC address, which is often printed on the box. */
+function freshName(world: World, { macs }: MachineIdentity, bits: string): string {
+  const wished = macs[0]?.replaceAll(":", "").slice(-6) ?? bits.slice(0, 6);
+  for (let n = 1; ; n++) {
+    const name = n === 1 ? `m-${wished}` : `m-${wished}-${n}`;
+    if (findMachine(world, name) === undefined) return name;
+  }
+}
+
+/** An agent does not listen for LLDP. Rules on switch ports must go on matching, so each card keeps the port that the installer heard. */
+const withKnownPorts = (facts: MachineInventory, before: MachineInventory | undefined): MachineInventory => ({
+  ...facts,
+  nics: facts.nics.map((nic) => ({ ...nic, lldp: nic.lldp ?? before?.nics.find(({ mac }) => mac === nic.mac)?.lldp ?? null })),
+});
+
+/** An agent's facts make a version only where the diff shows something: names and addresses differ between system and installer. */
+function recordFacts(d: Draft, told: MachineInventory, source: InventoryRow["source"]): void {
+  const { id, row, world, facts: before } = d;
+  const facts = source === "agent" ? withKnownPorts(told, before) : told;
+  const changes = before === undefined ? [] : diffInventories(before, facts);
+  const isNew = before === undefined || (source === "agent" ? changes.length > 0 : !isSameJson(before, facts));
+  if (!isNew && source === "agent") return;
+  const version = (row.inventory?.version ?? 0) + Number(isNew);
+  if (isNew) d.addForInventory(InventoryStored.of(inventoryId(id, version), { facts, source }));
+  const oldest = inventoryId(id, version - inventoriesKept);
+  if (world.get(inventories, oldest) !== undefined) d.addForInventory(InventoryForgotten.of(oldest, {}));
+  const accepts = world.get(nodeClasses, row.assignment?.class ?? "")?.row.onHardwareChange === "accept";
+  d.add(
+    events.MachineFactsRecorded.of(id, {
+      version,
+      digest: inventoryDigest(facts),
+      identity: identityOf(facts.identity),
+      source,
+      changes: changes.slice(0, 8).map(changeText),
+      flagged: !accepts && changes.some(({ hardware }) => hardware),
+    }),
+  );
+}

@@ -1,0 +1,190 @@
+/** What happens to machines. Those that change the phase are in transitions.ts. */
+import * as Schema from "effect/Schema";
+import { TokenId } from "../../cluster/agent-token/commands.ts";
+import { Sha256 } from "../../cluster/agent-token/events.ts";
+import { GroupName, Labels } from "../../kernel/labels.ts";
+import { Reason, Stamp } from "../../cluster/agent/events.ts";
+import { MachineIdentity } from "../hardware/inventory.ts";
+import { DesiredSystem, DiskId, InstallPlan, NodeAssignment, WipePlan } from "../install-protocol/objects.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { ClusterId, Index, matching, NodeName, text } from "../../kernel/fields.ts";
+
+const event = <const T extends string, const F extends Readonly<Record<string, Schema.Codec<unknown, unknown>>>>(
+  type: T,
+  fields: F,
+) => defineEvent({ type, v: 1, level: 5, fields });
+const Text = Schema.String;
+
+export const BootId = matching(/^[\w.-]{1,64}$/, "1 to 64 letters, digits and . _ -");
+export const StepName = matching(/^[a-z][a-z0-9-]{0,39}$/, "1 to 40 lower-case letters, digits and hyphens");
+
+/** Who allows which disks to be wiped. It serves one plan, and only in the cluster where it was given. */
+export const Consent = Schema.Struct({
+  /** "role:name". For a rule, the person who applied it. */
+  by: Text,
+  rule: Schema.NullOr(Text),
+  disks: Schema.Array(DiskId),
+  /** False: only while these disks are empty. */
+  coversData: Schema.Boolean,
+  cluster: ClusterId,
+});
+export type Consent = typeof Consent.Type;
+
+/** What an operator has chosen in place of the rules. */
+export const Choice = Schema.Struct({ class: GroupName, pool: GroupName, labels: Labels, node: Schema.NullOr(NodeName) });
+export type Choice = typeof Choice.Type;
+
+export const purposes = ["reinstall", "release", "retire", "retire-unwiped", "rescue"] as const;
+export type Purpose = (typeof purposes)[number];
+
+export const failureReasons = [
+  "inspection-timeout",
+  "bad-attempts",
+  "attempts-exhausted",
+  "installer-error",
+  "installer-silent",
+  "disk-mismatch",
+  "hardware-changed",
+  "duplicate",
+  "system-mismatch",
+  "agent-timeout",
+  "cluster-recovered",
+  "cancelled",
+  "operator",
+] as const;
+export type FailureReason = (typeof failureReasons)[number];
+
+export const SystemReport = Schema.Struct({
+  plan: Schema.NullOr(text(64)),
+  system: Schema.NullOr(text(700)),
+  fault: Schema.NullOr(text(500)),
+});
+
+/** What a backup keeps of a machine: who it is, and its node if it has served. Never a plan, a consent or a token. */
+export const Kept = Schema.Struct({
+  identity: MachineIdentity,
+  retired: Schema.Boolean,
+  keptAddress: Schema.optionalKey(NodeAssignment.fields.address),
+  serving: Schema.NullOr(
+    Schema.Struct({
+      assignment: NodeAssignment,
+      agentKey: Sha256,
+      system: Schema.NullOr(DesiredSystem),
+      systemDisk: Schema.NullOr(DiskId),
+    }),
+  ),
+});
+export type Kept = typeof Kept.Type;
+
+export const MachineDiscovered = event("MachineDiscovered", { identity: MachineIdentity, token: TokenId, cluster: ClusterId });
+export const MachineAdopted = event("MachineAdopted", { assignment: NodeAssignment, agentKey: Sha256 });
+export const MachineRestored = event("MachineRestored", Kept.fields);
+export const MachineInspected = event("MachineInspected", {});
+/** `inventory`: the digest of the hardware that it was assigned with. */
+export const MachineCommissioned = event("MachineCommissioned", { assignment: NodeAssignment, inventory: Sha256 });
+export const MachineUnassigned = event("MachineUnassigned", { reason: Text });
+export const MachinePlanned = event("MachinePlanned", { plan: InstallPlan, assignment: NodeAssignment });
+/** `next`: `replan` keeps an operator's consent; after `ask` no rule consents any more. */
+export const MachinePlanWithdrawn = event("MachinePlanWithdrawn", {
+  reason: Text,
+  next: Schema.Literals(["replan", "review", "ask"]),
+});
+export const MachineInstallBegun = event("MachineInstallBegun", { plan: Sha256, attempt: Index });
+export const MachineInstalled = event("MachineInstalled", { system: DesiredSystem, disk: DiskId });
+export const MachineActivated = event("MachineActivated", {});
+export const MachineDrainStarted = event("MachineDrainStarted", {});
+export const MachineReprovisioningStarted = event("MachineReprovisioningStarted", {});
+export const MachineReleased = event("MachineReleased", { plan: Sha256 });
+export const MachineRescueEntered = event("MachineRescueEntered", {});
+export const MachineFailed = event("MachineFailed", { reason: Schema.Literals(failureReasons), evidence: Text });
+export const MachineRediscovered = event("MachineRediscovered", {});
+/** `plan`: the wipe whose receipt this is, or null. */
+export const MachineRetired = event("MachineRetired", { reason: Reason, plan: Schema.NullOr(Sha256) });
+export const MachineForgotten = event("MachineForgotten", {});
+
+/** `key`: SHA-256 of the boot's key. */
+export const InstallerBooted = event("InstallerBooted", { key: Sha256, boot: BootId, address: text(64), token: TokenId });
+/** A boot that a later one had replaced is still alive. */
+export const InstallersClashed = event("InstallersClashed", { address: text(64) });
+/** The image token of its boot was revoked. */
+export const InstallerDismissed = event("InstallerDismissed", {});
+/** With the version that it had, nothing has changed. */
+export const MachineFactsRecorded = event("MachineFactsRecorded", {
+  version: Index,
+  digest: Sha256,
+  identity: MachineIdentity,
+  source: Schema.Literals(["installer", "agent"]),
+  changes: Schema.Array(Text),
+  /** The hardware of a machine that serves has changed, and its class asks to be told. */
+  flagged: Schema.Boolean,
+});
+export const MachineInspectionRequested = event("MachineInspectionRequested", {});
+/** `distinct`: it is another machine than those that share a part of its identity. */
+export const MachineApproved = event("MachineApproved", { distinct: Schema.Boolean, cluster: ClusterId });
+export const MachineClassChosen = event("MachineClassChosen", Choice.fields);
+/** `wasDrained`: its node was drained before, and stays so if the request ends. */
+export const MachineRequestMade = event("MachineRequestMade", {
+  purpose: Schema.Literals(purposes),
+  reason: Reason,
+  force: Schema.Boolean,
+  wasDrained: Schema.Boolean,
+});
+export const MachineRequestCancelled = event("MachineRequestCancelled", {});
+/** Its agent is to reboot into the installer, from this boot. */
+export const MachineRebootOrdered = event("MachineRebootOrdered", { boot: Schema.NullOr(text(64)) });
+export const MachineRescueEnded = event("MachineRescueEnded", {});
+export const WipeConsented = event("WipeConsented", Consent.fields);
+export const WipePlanned = event("WipePlanned", { plan: WipePlan });
+export const WipeBegun = event("WipeBegun", { plan: Sha256, attempt: Index });
+/** The token is an HMAC of `nonce` with the boot's key; `hash` is its SHA-256. It takes one of the slots. */
+export const InstallTokenIssued = event("InstallTokenIssued", { nonce: Text, hash: Sha256 });
+export const InstallTokenExpired = event("InstallTokenExpired", {});
+export const InstallTokenRefused = event("InstallTokenRefused", { reason: Text });
+export const InstallStepStarted = event("InstallStepStarted", { step: StepName });
+export const InstallAttemptFailed = event("InstallAttemptFailed", { step: StepName, error: Text });
+export const MachineAgentCertified = event("MachineAgentCertified", { key: Sha256 });
+export const MachineSystemReported = event("MachineSystemReported", { stamp: Stamp, ...SystemReport.fields });
+
+export const machineEvents = [
+  MachineDiscovered,
+  MachineAdopted,
+  MachineRestored,
+  MachineInspected,
+  MachineCommissioned,
+  MachineUnassigned,
+  MachinePlanned,
+  MachinePlanWithdrawn,
+  MachineInstallBegun,
+  MachineInstalled,
+  MachineActivated,
+  MachineDrainStarted,
+  MachineReprovisioningStarted,
+  MachineReleased,
+  MachineRescueEntered,
+  MachineFailed,
+  MachineRediscovered,
+  MachineRetired,
+  MachineForgotten,
+  InstallerBooted,
+  InstallersClashed,
+  InstallerDismissed,
+  MachineFactsRecorded,
+  MachineInspectionRequested,
+  MachineApproved,
+  MachineClassChosen,
+  MachineRequestMade,
+  MachineRequestCancelled,
+  MachineRebootOrdered,
+  MachineRescueEnded,
+  WipeConsented,
+  WipePlanned,
+  WipeBegun,
+  InstallTokenIssued,
+  InstallTokenExpired,
+  InstallTokenRefused,
+  InstallStepStarted,
+  InstallAttemptFailed,
+  MachineAgentCertified,
+  MachineSystemReported,
+];
+export type MachineEvent = EventOf<(typeof machineEvents)[number]>;

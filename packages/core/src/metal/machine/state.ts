@@ -1,0 +1,165 @@
+/** A machine: hardware that is known by its identity (docs/internals/machines.md). */
+import { identityKeys } from "../hardware/identity.ts";
+import type { MachineIdentity } from "../hardware/inventory.ts";
+import { imageTokens } from "../image-token/state.ts";
+import type { DesiredSystem, NodeAssignment, Plan } from "../install-protocol/objects.ts";
+import type { Stamp } from "../../kernel/view.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import type { Choice, Consent, FailureReason, Purpose, SystemReport } from "./events.ts";
+import { machineTimes } from "./limits.ts";
+import type { Phase } from "./transitions.ts";
+
+export interface MachineRow {
+  readonly phase: Phase;
+  readonly since: number;
+  /** Index of the entry that made the row. */
+  readonly first: number;
+  readonly identity: MachineIdentity;
+  /** Id of the image token that it last booted with. */
+  readonly token: string | null;
+  /** The cluster in which a rule may consent for it: null from its first write on, and when an operator has to decide. */
+  readonly automaticIn: string | null;
+
+  /** The installer that speaks for it. `inspected`: this boot has sent its facts. */
+  readonly boot: {
+    readonly key: string;
+    readonly id: string;
+    readonly token: string;
+    readonly address: string;
+    readonly at: number;
+    readonly inspected: boolean;
+  } | null;
+  /** Keys of the boots before. */
+  readonly replaced: readonly string[];
+  /** Where a second live installer with this identity called from. */
+  readonly clash: string | null;
+  readonly distinct: boolean;
+
+  readonly inventory: { readonly version: number; readonly digest: string } | null;
+  /** How often an operator has asked for its facts, and whether its agent still owes the answer. */
+  readonly inspection: number;
+  readonly inspecting: boolean;
+  readonly hardwareChanged: boolean;
+
+  readonly choice: Choice | null;
+  readonly assignment: NodeAssignment | null;
+  /** Digest of the hardware that it was assigned with. */
+  readonly assignedFor: string | null;
+  /** That of a system which it was retired with, and which may still run. */
+  readonly keptAddress: string | null;
+  readonly approval: { readonly by: string; readonly cluster: string } | null;
+  readonly consent: Consent | null;
+  readonly request: {
+    readonly purpose: Purpose;
+    readonly by: string;
+    readonly at: number;
+    readonly reason: string;
+    readonly force: boolean;
+    readonly wasDrained: boolean;
+  } | null;
+  readonly reboot: { readonly id: number; readonly boot: string | null } | null;
+  readonly rescueEnded: boolean;
+
+  readonly plan: Plan | null;
+  /** The one live install token. It holds a slot. */
+  readonly grant: { readonly nonce: string; readonly hash: string; readonly at: number; readonly used: boolean } | null;
+  /** The newest attempt at the plan. */
+  readonly attempt: {
+    readonly number: number;
+    readonly step: string;
+    readonly steps: number;
+    readonly at: number;
+    readonly certified: boolean;
+    readonly error: string | null;
+  } | null;
+  readonly badAttempts: number;
+  /** Digest of the last plan that got its receipt. */
+  readonly finished: string | null;
+
+  /** `dirty`: a write has begun and has no receipt. */
+  readonly disks: "clean" | "dirty" | "system";
+  /** It has been active with the system that it has now, and no plan has been made since. */
+  readonly serves: boolean;
+  readonly agentKey: string | null;
+  readonly system: DesiredSystem | null;
+  readonly systemDisk: string | null;
+  readonly report: (typeof SystemReport.Type & { readonly stamp: Stamp }) | null;
+  readonly failure: { readonly from: Phase; readonly reason: FailureReason; readonly evidence: string } | null;
+}
+
+const one = (key: string | null | undefined): readonly string[] => (key === null || key === undefined ? [] : [key]);
+
+/** Most events leave the identity as it is, and its keys are dear. */
+const knownKeys = new WeakMap<MachineIdentity, readonly string[]>();
+
+function keysOf(identity: MachineIdentity): readonly string[] {
+  const keys = knownKeys.get(identity) ?? identityKeys(identity);
+  knownKeys.set(identity, keys);
+  return keys;
+}
+
+export const machines: Table<
+  MachineRow,
+  | "phase"
+  | "identity"
+  | "boot"
+  | "token"
+  | "node"
+  | "rule"
+  | "address"
+  | "kept"
+  | "addressed"
+  | "disk"
+  | "slot"
+  | "artifact"
+  | "uses"
+> = {
+  name: "machine",
+  indexes: {
+    phase: ({ phase }) => [phase],
+    identity: ({ identity }) => keysOf(identity),
+    boot: ({ boot }) => one(boot?.key),
+    token: ({ boot }) => one(boot?.token),
+    node: ({ assignment }) => one(assignment?.node),
+    rule: ({ assignment }) => one(assignment?.rule),
+    address: ({ assignment }) => one(assignment?.address),
+    kept: ({ keptAddress }) => one(keptAddress),
+    addressed: ({ assignment }) => (assignment === null || assignment.address === null ? [] : [assignment.class]),
+    disk: ({ systemDisk }) => one(systemDisk),
+    slot: ({ grant }) => (grant === null ? [] : ["taken"]),
+    artifact: ({ plan }) => (plan?.action === "install" && plan.system.driver === "image" ? [plan.system.digest] : []),
+    uses: ({ assignment }) => (assignment === null ? [] : [`class/${assignment.class}`]),
+  },
+  due: (row) => {
+    const due = Math.min(deadlineOf(row) ?? Infinity, tokenExpiry(row) ?? Infinity);
+    return due === Infinity ? null : due;
+  },
+};
+
+export const tokenExpiry = ({ grant }: MachineRow): number | null =>
+  grant === null || grant.used ? null : grant.at + machineTimes.tokenMs;
+
+/** When the phase ends by itself. */
+export function deadlineOf({ phase, since, boot, attempt, plan, grant }: MachineRow): number | null {
+  const heard = Math.max(since, attempt?.at ?? 0);
+  if (phase === "discovered") return boot === null ? null : Math.max(since, boot.at) + machineTimes.inspectMs;
+  if (phase === "install-pending") return since + machineTimes.planMs;
+  if (phase === "installed") return since + machineTimes.firstBootMs;
+  if (phase !== "reprovisioning" && phase !== "installing") return null;
+  // Before each attempt it may have to wait for a slot.
+  if (plan !== null && grant?.used !== true) return heard + machineTimes.planMs;
+  if (phase === "reprovisioning") return heard + (plan === null ? machineTimes.reprovisionMs : machineTimes.stepMs);
+  // Erasing a disk can take days.
+  const erases = plan?.wipes.some(({ wipe }) => wipe === "erase") === true;
+  return Math.min(heard + machineTimes.stepMs, erases ? Infinity : (grant?.at ?? since) + machineTimes.installMs);
+}
+
+/** When the shell of a rescue closes. */
+export const shellUntil = ({ since, request }: MachineRow): number => Math.max(since, request?.at ?? 0) + machineTimes.rescueMs;
+
+export const isBootRevoked = (world: World, { boot }: MachineRow): boolean =>
+  boot !== null && world.get(imageTokens, boot.token)?.row.revoked === true;
+
+/** By its own name, or by that of its node. */
+export const findMachine = (world: World, name: string): Stored<MachineRow> | undefined =>
+  world.get(machines, name) ?? world.by(machines, "node", name)[0];

@@ -1,0 +1,24 @@
+/** Each object is declared whole, or removed. The id is its name. Pools have their own events. */
+import { defineEvent } from "../../kernel/define.ts";
+import { text } from "../../kernel/fields.ts";
+import { enrollmentRule, fixedNode } from "./enrollment.ts";
+import type { Value } from "./keys.ts";
+import { diskPolicy, installProfile, network, nodeClass } from "./objects.ts";
+import { hostDeployment, servicePolicy } from "./runtime.ts";
+
+/** `by` is "role:name". */
+const eventsOf = <A, const N extends string>(name: N, { schema }: Value<A>) => ({
+  declared: defineEvent({ type: `${name}Declared`, v: 1, level: 5, fields: { spec: schema, by: text(200) } }),
+  removed: defineEvent({ type: `${name}Removed`, v: 1, level: 5, fields: {} }),
+});
+
+export const declarationEvents = {
+  networks: eventsOf("Network", network),
+  diskPolicies: eventsOf("DiskPolicy", diskPolicy),
+  profiles: eventsOf("InstallProfile", installProfile),
+  classes: eventsOf("NodeClass", nodeClass),
+  rules: eventsOf("EnrollmentRule", enrollmentRule),
+  nodes: eventsOf("FixedNode", fixedNode),
+  hostDeployments: eventsOf("HostDeployment", hostDeployment),
+  servicePolicies: eventsOf("ServicePolicy", servicePolicy),
+};

@@ -1,0 +1,185 @@
+/**
+ * The building blocks of the fleet file's Schema. One declaration of a key gives its stored type, how it is read from a file and written
+ * back, its line in the reference, and its JSON Schema.
+ */
+import * as Schema from "effect/Schema";
+import { Labels } from "../../kernel/labels.ts";
+import { durationText } from "../../config/backup-settings.ts";
+import { between, listOf, matching } from "../../kernel/fields.ts";
+import { parseBytes, sizeRemedy } from "../../kernel/text/parse-amount.ts";
+import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
+
+/** `path` is of keys as they are written. */
+export interface Fault {
+  readonly path: readonly (string | number)[];
+  readonly message: string;
+  readonly hint: string;
+}
+
+export const faultIf = (isWrong: boolean, path: Fault["path"], message: string, hint: string): readonly Fault[] =>
+  isWrong ? [{ path, message, hint }] : [];
+
+export interface Value<A = unknown> {
+  /** Of what is stored. */
+  readonly schema: Schema.Codec<A>;
+  /** Completes "must be …". */
+  readonly rule: string;
+  /** JSON Schema of what is written. Tables and lists have it from their parts. */
+  readonly json?: Readonly<Record<string, unknown>>;
+  /** From what is written to what `schema` is asked about, and back. */
+  readonly read?: (written: unknown) => unknown;
+  readonly write?: (stored: never) => unknown;
+  /** A better message than `rule` for what `read` gave. */
+  readonly fault?: (read: unknown) => string | undefined;
+  /** A better hint than the example for what is written. */
+  readonly remedy?: (written: unknown) => string | undefined;
+  /** For a table: its keys, by their stored names. */
+  readonly keys?: Keys;
+  /** For a table: other names of keys whose value is a table, and how each entry of that is rewritten. */
+  readonly aliases?: Readonly<
+    Record<string, { readonly key: string; readonly entry: (name: string, written: unknown) => readonly [string, unknown] }>
+  >;
+  /** For a table whose keys are all valid: what is wrong with them together. */
+  readonly check?: (stored: never) => readonly Fault[];
+  /** For a table of several forms: the key that chooses, and the forms by its value. */
+  readonly forms?: { readonly by: string; readonly tables: Readonly<Record<string, Value>> };
+  /** For a list of tables. */
+  readonly item?: Value;
+}
+
+export interface Key<A = unknown, Optional extends boolean = boolean> extends Value<A> {
+  readonly doc: string;
+  /** As TOML. */
+  readonly example: string;
+  readonly isOptional: Optional;
+  /** What a file that leaves it out is read as. */
+  readonly default?: unknown;
+}
+export type Keys = Readonly<Record<string, Key>>;
+
+export type StoredOf<K extends Keys> = {
+  readonly [N in keyof K as K[N]["isOptional"] extends true ? never : N]: K[N]["schema"]["Type"];
+} & { readonly [N in keyof K as K[N]["isOptional"] extends true ? N : never]?: K[N]["schema"]["Type"] };
+
+export const required = <A>(value: Value<A>, example: string, doc: string): Key<A, false> => ({
+  ...value,
+  example,
+  doc,
+  isOptional: false,
+});
+export const optional = <A>(value: Value<A>, example: string, doc: string): Key<A, true> => ({
+  ...value,
+  example,
+  doc,
+  isOptional: true,
+});
+/** `written` is as in a file. What is stored always has the key. */
+export const defaulted = <A>(value: Value<A>, written: unknown, example: string, doc: string): Key<A, false> => ({
+  ...required(value, example, doc),
+  default: written,
+});
+
+/** "rootBytes" is `root`, and "diskPolicy" is `disk_policy`. */
+export const fileKeyOf = (name: string): string =>
+  name.replace(/(?:Bytes|Ms)$/, "").replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+
+export function table<const K extends Keys>(keys: K): Value<StoredOf<K>> {
+  const fields = Object.entries(keys).map(
+    ([name, { schema, isOptional }]) => [name, isOptional ? Schema.optionalKey(schema) : schema] as const,
+  );
+  return { schema: Schema.Struct(Object.fromEntries(fields)) as unknown as Schema.Codec<StoredOf<K>>, rule: "a table", keys };
+}
+
+/** The Schema refuses what `check` finds, so rules and restores do too. */
+export const withCheck = <A>(value: Value<A>, check: (stored: NoInfer<A>) => readonly Fault[]): Value<A> => ({
+  ...value,
+  schema: value.schema.check(Schema.makeFilter((stored: A) => check(stored)[0]?.message)),
+  check,
+});
+
+export const oneFormOf = <const T extends Readonly<Record<string, Value>>>(
+  by: string,
+  tables: T,
+): Value<T[keyof T]["schema"]["Type"]> => ({
+  schema: Schema.Union(Object.values(tables).map(({ schema }) => schema)),
+  rule: "a table",
+  forms: { by, tables },
+});
+
+export const tables = <A>(item: Value<A>, max: number): Value<readonly A[]> => ({
+  schema: listOf(item.schema, max),
+  rule: `a list of at most ${max} tables`,
+  json: { maxItems: max },
+  item,
+});
+
+export const list = <A>(item: Value<A>, max: number): Value<readonly A[]> => ({
+  schema: listOf(item.schema, max),
+  rule: `a list of at most ${max}, each ${item.rule}`,
+  json: { type: "array", items: item.json, maxItems: max },
+  read: (written) => (Array.isArray(written) && item.read !== undefined ? written.map(item.read) : written),
+});
+
+export const word = (pattern: RegExp, rule: string): Value<string> => ({
+  schema: matching(pattern, rule),
+  rule,
+  json: { type: "string", pattern: pattern.source },
+});
+
+/** Text that is stored in one spelling. `canonical` gives it, or null for what is wrong. */
+export const spelled = (canonical: (text: string) => string | null, rule: string): Value<string> => ({
+  schema: Schema.String.check(
+    Schema.makeFilter((text) => (text.length <= 256 && canonical(text) === text ? undefined : `Expected ${rule}`)),
+  ),
+  rule,
+  json: { type: "string" },
+  read: (written) => (typeof written === "string" && written.length <= 256 ? canonical(written) : null),
+});
+
+export const choice = <const L extends readonly string[]>(...words: L): Value<L[number]> => ({
+  schema: Schema.Literals(words),
+  rule: words.length === 1 ? `${words[0]}` : `one of ${words.join(", ")}`,
+  json: { enum: words },
+});
+
+export const whole = (minimum: number, maximum: number): Value<number> => ({
+  schema: between(minimum, maximum),
+  rule: `a whole number from ${minimum} to ${maximum}`,
+  json: { type: "integer", minimum, maximum },
+});
+
+export const truth: Value<boolean> = { schema: Schema.Boolean, rule: "true or false", json: { type: "boolean" } };
+
+export const objectName = word(
+  /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/,
+  "a name of 1 to 63 letters, digits and inner . _ -",
+);
+
+export const labels: Value<typeof Labels.Type> = {
+  schema: Labels,
+  rule: "a table of at most 64 texts, with lower-case keys",
+  json: { type: "object", additionalProperties: { type: "string", maxLength: 128 }, maxProperties: 64 },
+};
+
+const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+
+export const size = (leastMiB: number): Value<number> => ({
+  schema: between(leastMiB * 2 ** 20, 2 ** 50),
+  rule: `a size with its unit, at least ${leastMiB}MiB`,
+  json: { type: "string" },
+  read: (written) => (typeof written === "string" ? Math.round(parseBytes(written)) : null),
+  remedy: sizeRemedy,
+  write: (bytes: number) => {
+    const power = units.findLastIndex((_, at) => bytes % 1_024 ** at === 0);
+    return `${bytes / 1_024 ** power}${units[power]}`;
+  },
+});
+
+export const duration = (minMs: number): Value<number> => ({
+  schema: between(minMs, 86_400_000),
+  rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to 24h`,
+  json: { type: "string" },
+  read: (written) => (typeof written === "string" ? parseDurationMs(written) : null),
+  remedy: durationRemedy,
+  write: (ms: number) => (ms === 0 ? "0s" : durationText(ms)),
+});

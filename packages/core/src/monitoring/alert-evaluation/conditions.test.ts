@@ -1,0 +1,156 @@
+/** Conditions that need more than a row of the table in cli/src/alerts/conditions.test.ts, and what must wake nobody. */
+import { describe, expect, it } from "vitest";
+import { showFiring } from "../alert/show.ts";
+import { conditionsOf } from "../alert-rule/rules.ts";
+import { deploymentConditions } from "../../delivery/deployment/conditions.ts";
+import type { DeploymentRow } from "../../delivery/deployment/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { samples as machineSamples } from "../../metal/machine/testing/samples.ts";
+import { NodeLost, NodeSuspected } from "../../cluster/member/events.ts";
+import { PlacementMade, PlacementReported, PlacementStopOrdered } from "../../workloads/placement/events.ts";
+import { samples as placementSamples } from "../../workloads/placement/testing/samples.ts";
+import { samples as rebootSamples } from "../../maintenance/reboot/testing/samples.ts";
+import { registry } from "../../registry.ts";
+import { specOf } from "../../workloads/spec/testing/specs.ts";
+import { samples as workloadSamples } from "../../workloads/workload/testing/samples.ts";
+import { Judge } from "./judge.ts";
+import { AlertBench, minutes } from "./testing/alert-bench.ts";
+
+const samples = [machineSamples, placementSamples, rebootSamples, workloadSamples].flat();
+const sample = (type: string, changes: object = {}): DomainEvent => ({
+  ...samples.find((event) => event.type === type)!,
+  ...changes,
+});
+
+it("a failed machine says why, in one line", () => {
+  const bench = new AlertBench();
+  const discovered = sample("MachineDiscovered");
+  bench.apply(discovered, sample("MachineFailed", { id: discovered.id, evidence: "no disk\r\n\u001B[31mat all" }));
+  bench.pass();
+  expect(showFiring(bench.world)).toMatchObject([
+    { rule: "machine-failed", needsPerson: true, summary: `machine ${discovered.id} has failed: no disk [31mat all` },
+  ]);
+});
+
+it("a workload that crashes again and again is failing although it runs in between; one crash is nothing", () => {
+  const bench = new AlertBench();
+  bench.join(["a1"]);
+  const reported = sample(PlacementReported.type) as typeof PlacementReported.Type;
+  const crash = (thenMs: number): void => {
+    for (const phase of ["restarting", "running"]) bench.apply({ ...reported, state: { ...reported.state, phase } });
+    bench.wait(thenMs);
+  };
+  bench.apply(sample("WorkloadDeclared"), sample(PlacementMade.type, { incarnation: bench.world.index }));
+  crash(minutes(10));
+  expect(bench.written).toEqual([]);
+  for (let times = 0; times < 12; times++) crash(30_000);
+  expect(showFiring(bench.world)).toMatchObject([{ severity: "critical", summary: "workload web is down: web.0 keeps failing" }]);
+  bench.wait(minutes(2));
+  expect(bench.firing).toEqual([]);
+});
+
+it("a workload that crashes every four minutes is failing; one more crash much later is nothing", () => {
+  const bench = new AlertBench();
+  bench.join(["a1"]);
+  const reported = sample(PlacementReported.type) as typeof PlacementReported.Type;
+  const crash = (restarts: number, thenMs: number): void => {
+    for (const phase of ["restarting", "running"]) bench.apply({ ...reported, state: { ...reported.state, phase, restarts } });
+    bench.wait(thenMs);
+  };
+  bench.apply(sample("WorkloadDeclared"), sample(PlacementMade.type, { incarnation: bench.world.index }));
+  for (let restarts = 1; restarts <= 6; restarts++) crash(restarts, minutes(4));
+  expect(bench.firing).toEqual(["workload-failing:web warning"]);
+  bench.wait(minutes(8));
+  const written = bench.written.length;
+  crash(7, minutes(20));
+  expect([bench.firing, bench.written.length]).toEqual([[], written]);
+});
+
+it("a deployment whose versions both fail offers no promotion", () => {
+  const [waits] = deploymentConditions;
+  const row = { waiting: { for: "stable-unhealthy" }, reason: "" } as DeploymentRow;
+  expect(waits?.check(row, "web.2", new AlertBench().world, 0)).toEqual({
+    summary: "deployment web.2 waits",
+    next: { when: "to see both versions", command: "aether deploy status web.2" },
+    needsPerson: true,
+  });
+});
+
+it("a condition that throws raises its own alert, and stops no other", () => {
+  const bench = new AlertBench();
+  const broken = {
+    noun: "cluster",
+    name: "broken",
+    about: "",
+    severity: "warning",
+    forMs: 0,
+    check: () => JSON.parse("") as null,
+  } as const;
+  bench.judge = new Judge(bench.world, new Map(conditionsOf(registry.nouns)).set("broken", broken));
+  bench.join(["a1"]);
+  bench.lose("a1");
+  bench.pass();
+  expect(bench.firing).toEqual(["broken:home warning", "node-lost:a1 warning"]);
+});
+
+describe("nobody is woken", () => {
+  const { state } = sample(PlacementReported.type) as typeof PlacementReported.Type;
+  const running = (id: string, restarts = 0) => sample(PlacementReported.type, { id, state: { ...state, restarts } });
+
+  function benchWith(...spec: Parameters<typeof specOf>) {
+    const bench = new AlertBench();
+    bench.join(["a1"]);
+    const incarnation = bench.world.index;
+    bench.apply(sample("WorkloadDeclared", { spec: specOf(...spec) }));
+    const place = (id: string, more = {}) => bench.apply(sample(PlacementMade.type, { id, incarnation, ...more }));
+    return { bench, place };
+  }
+
+  it("by a member that reboots as ordered, until it is overdue", () => {
+    const bench = new AlertBench();
+    const step = (type: string) => sample(type, { id: "n3" });
+    bench.apply(...["NodeRebootPlanned", "NodeRebootOrdered"].map(step), NodeSuspected.of("n3", {}), NodeLost.of("n3", {}));
+    bench.wait(minutes(10));
+    expect(bench.firing).toEqual([]);
+    bench.apply(step("NodeRebootFailed"));
+    bench.wait(minutes(2));
+    expect(bench.firing).toEqual(["quorum-margin:home critical", "member-down:n3 warning"]);
+  });
+
+  it.each([
+    ["a workload that stays", "0", {}, { stay: true }],
+    ["a daemon", "a1", { type: "daemon" }, {}],
+  ] as const)("a second time by %s on a lost node", (_what, slot, spec, template) => {
+    const { bench, place } = benchWith(spec, template);
+    place(`web.${slot}.1`, { ...template, exclusive: true });
+    bench.apply(running(`web.${slot}.1`));
+    bench.lose("a1");
+    bench.wait(minutes(10));
+    expect(bench.firing).toEqual(["node-lost:a1 warning"]);
+  });
+
+  it("by a long rolling update, until an instance does not come up", () => {
+    const { bench, place } = benchWith({ replicas: 20 });
+    const ids = Array.from({ length: 20 }, (_, slot) => `web.${slot}`);
+    for (const id of ids) place(`${id}.1`);
+    bench.apply(...ids.map((id) => running(`${id}.1`)));
+    for (const id of ids) {
+      bench.apply(PlacementStopOrdered.of(`${id}.1`, { reason: "updated" }));
+      place(`${id}.2`, { serial: 2 });
+      bench.wait(30_000);
+      if (id !== ids.at(-1)) bench.apply(running(`${id}.2`));
+    }
+    expect(bench.written).toEqual([]);
+    bench.wait(minutes(7));
+    expect(bench.firing).toEqual(["workload-failing:web warning"]);
+  });
+
+  it("by one restart when the clock is then set back", () => {
+    const { bench, place } = benchWith();
+    place("web.0.1");
+    bench.apply(running("web.0.1", 1));
+    [bench.now, bench.stepped] = [bench.now - minutes(60), -minutes(60)];
+    bench.wait(minutes(10));
+    expect(bench.firing).toEqual([]);
+  });
+});

@@ -1,0 +1,35 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { between, listOf, text } from "../../kernel/fields.ts";
+import { Note, Pattern, Resolution, RuleName, statement, Subjects } from "./events.ts";
+import { separateMax } from "./names.ts";
+
+const subject = text(256);
+export const Firing = Schema.Struct({ subject, ...statement, subjects: Schema.optionalKey(Subjects) });
+export type Firing = typeof Firing.Type;
+
+/** How the rule's alerts should be. What is so already makes no event. */
+export const JudgeAlerts = defineCommand({
+  type: "JudgeAlerts",
+  roles: ["member"],
+  id: RuleName,
+  fields: {
+    noun: text(40),
+    firing: listOf(Firing, separateMax + 1),
+    resolved: listOf(Schema.Struct({ subject, why: Resolution }), separateMax + 1),
+  },
+});
+export const ForgetAlert = defineCommand({ type: "ForgetAlert", roles: ["member"], id: text(300), fields: {} });
+
+/** Answer `{alerts}`: the ids that fire and match. */
+export const AcknowledgeAlerts = defineCommand({
+  type: "AcknowledgeAlerts",
+  roles: ["operator"],
+  id: Pattern,
+  fields: { note: Note },
+});
+
+export const silenceFields = { forMs: between(1_000, 30 * 86_400_000), because: Note };
+/** Answer `{alerts, until}`. */
+export const SilenceAlerts = defineCommand({ type: "SilenceAlerts", roles: ["operator"], id: Pattern, fields: silenceFields });
+export const EndSilence = defineCommand({ type: "EndSilence", roles: ["operator", "member"], id: Pattern, fields: {} });

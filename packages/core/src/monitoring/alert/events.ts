@@ -1,0 +1,77 @@
+import * as Schema from "effect/Schema";
+import { severities } from "../../kernel/condition.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { alertsLevel } from "./names.ts";
+
+export const [summaryCharsMax, subjectsMax] = [400, 20_000];
+
+export const Severity = Schema.Literals(severities).annotate({ expected: "warning or critical" });
+export const RuleName = matching(
+  /^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$/,
+  "1 to 40 lower-case letters, digits and inner hyphens, a letter first",
+);
+export const Pattern = matching(/^[a-z0-9*-]{1,40}:[!-~]{1,256}$/, "RULE:SUBJECT, in which * stands for any text");
+export const Note = text(200);
+export const Subjects = listOf(text(256), subjectsMax);
+
+export const Next = Schema.Struct({ when: text(200), command: text(400) });
+export const Action = Schema.Struct({
+  label: text(40),
+  method: Schema.Literal("POST"),
+  path: text(1_024),
+  body: Schema.NullOr(Schema.Record(Schema.String, Schema.Union([Schema.String, Schema.Finite, Schema.Boolean]))),
+  /** A field of the body that the person must fill with a reason. */
+  asks: Schema.NullOr(text(40)),
+});
+
+/** What an alert says. */
+export const statement = {
+  severity: Severity,
+  summary: text(summaryCharsMax),
+  next: Next,
+  needsPerson: Schema.Boolean,
+  action: Schema.NullOr(Action),
+};
+export type Statement = Schema.Struct<typeof statement>["Type"];
+
+/** `well`: seen to be. `gone`: the subject, or its place in the rule. `rule`: it was switched off or removed. */
+export const Resolution = Schema.Literals(["well", "gone", "rule"]);
+export type Resolution = typeof Resolution.Type;
+
+const first = { v: 1, level: alertsLevel } as const;
+
+/** `noun`: of its subject. `subjects`: those of an overflow. */
+export const AlertRaised = defineEvent({
+  ...first,
+  type: "AlertRaised",
+  fields: { ...statement, noun: text(40), silenced: Schema.Boolean, subjects: Schema.optionalKey(Subjects) },
+});
+export const AlertChanged = defineEvent({
+  ...first,
+  type: "AlertChanged",
+  fields: { ...statement, added: Schema.optionalKey(Subjects), removed: Schema.optionalKey(Subjects) },
+});
+export const AlertResolved = defineEvent({ ...first, type: "AlertResolved", fields: { why: Resolution } });
+export const AlertAcknowledged = defineEvent({ ...first, type: "AlertAcknowledged", fields: { note: Note } });
+export const AlertSilenced = defineEvent({ ...first, type: "AlertSilenced", fields: {} });
+export const AlertUnsilenced = defineEvent({ ...first, type: "AlertUnsilenced", fields: {} });
+export const AlertForgotten = defineEvent({ ...first, type: "AlertForgotten", fields: {} });
+
+export const alertEvents = [
+  AlertRaised,
+  AlertChanged,
+  AlertResolved,
+  AlertAcknowledged,
+  AlertSilenced,
+  AlertUnsilenced,
+  AlertForgotten,
+];
+export type AlertEvent = EventOf<(typeof alertEvents)[number]>;
+
+/** The id is the pattern. */
+export const SilenceSet = defineEvent({ ...first, type: "SilenceSet", fields: { until: Timestamp, because: Note } });
+export const SilenceEnded = defineEvent({ ...first, type: "SilenceEnded", fields: {} });
+
+export const silenceEvents = [SilenceSet, SilenceEnded];
+export type SilenceEvent = EventOf<(typeof silenceEvents)[number]>;

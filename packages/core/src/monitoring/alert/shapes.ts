@@ -1,0 +1,61 @@
+/** Alerts as the API shows them. */
+import * as Schema from "effect/Schema";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { Resolution, Severity, statement } from "./events.ts";
+
+const { NullOr, String: Text, Struct } = Schema;
+
+/** What it is about. Null for an overflow. */
+export const Thing = NullOr(Struct({ noun: Text, id: Text }));
+
+const times = {
+  since: Count,
+  acknowledged: NullOr(Struct({ by: Text, at: Count, note: Text })),
+  resolved: NullOr(Struct({ at: Count, why: Resolution })),
+};
+
+export const AlertShown = named(
+  "Alert",
+  Struct({
+    id: Text,
+    rule: Text,
+    subject: Text,
+    thing: Thing,
+    state: Schema.Literals(["firing", "resolved"]),
+    ...statement,
+    ...times,
+    silenced: Schema.Boolean,
+    /** It has come and gone often, and is now resolved only after a longer quiet. */
+    flapping: Schema.Boolean,
+    /** 1, or the number of an overflow's subjects. */
+    count: Count,
+  }),
+);
+export type AlertShown = typeof AlertShown.Type;
+
+/** `severity` is its highest. */
+export const EpisodeShown = named("AlertEpisode", Struct({ id: Text, severity: Severity, summary: Text, ...times }));
+export type EpisodeShown = typeof EpisodeShown.Type;
+
+export const SilenceShown = named("Silence", Struct({ pattern: Text, until: Count, because: Text, by: Text }));
+export type SilenceShown = typeof SilenceShown.Type;
+
+export const AlertDetail = named(
+  "AlertDetail",
+  Struct({
+    ...AlertShown.fields,
+    subjects: Schema.Array(Text),
+    episodes: Schema.Array(EpisodeShown),
+    silences: Schema.Array(SilenceShown),
+  }),
+);
+export type AlertDetail = typeof AlertDetail.Type;
+
+export const AlertList = named("Alerts", Struct({ index: Count, alerts: Schema.Array(AlertShown) }));
+export type AlertList = typeof AlertList.Type;
+
+export const AlertHistory = named("AlertHistory", Struct({ index: Count, episodes: Schema.Array(EpisodeShown) }));
+export type AlertHistory = typeof AlertHistory.Type;
+
+export const SilenceList = named("Silences", Struct({ index: Count, silences: Schema.Array(SilenceShown) }));
+export type SilenceList = typeof SilenceList.Type;

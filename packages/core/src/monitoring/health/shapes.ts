@@ -1,0 +1,43 @@
+/** The verdict: how the cluster is, why, and what to do. */
+import * as Schema from "effect/Schema";
+import { statement } from "../alert/events.ts";
+import { Thing } from "../alert/shapes.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+
+const { NullOr, String: Text, Struct } = Schema;
+
+export const Reason = named(
+  "HealthReason",
+  Struct({
+    rule: Text,
+    ...statement,
+    /** Of the first, where it stands for many. `next` is that one's too. */
+    thing: Thing,
+    /** The id or pattern to acknowledge or silence. Null for what the member sees itself, ahead of any alert. */
+    alert: NullOr(Text),
+    count: Count,
+    since: NullOr(Count),
+    acknowledged: Schema.Boolean,
+  }),
+);
+export type Reason = typeof Reason.Type;
+
+export const Verdict = named(
+  "Verdict",
+  Struct({
+    index: Count,
+    cluster: Text,
+    /** Who says so. */
+    member: NullOr(Text),
+    /** `down`: no quorum is seen, and the other reasons may be out of date. */
+    status: Schema.Literals(["healthy", "warning", "critical", "down"]),
+    headline: Text,
+    leader: NullOr(Text),
+    quorum: Struct({ voters: Count, needed: Count, answering: Count, holds: Schema.Boolean }),
+    /** The worst first. Silenced alerts are none. */
+    reasons: Schema.Array(Reason),
+    /** Subjects with an alert that fires. */
+    alerts: Struct({ critical: Count, warning: Count, silenced: Count }),
+  }),
+);
+export type Verdict = typeof Verdict.Type;

@@ -1,0 +1,61 @@
+import { expect, it } from "vitest";
+import { AlertBench, minutes } from "../alert-evaluation/testing/alert-bench.ts";
+import { SilenceAlerts } from "../alert/commands.ts";
+import { downFinding } from "../../cluster/member/conditions.ts";
+import { NodeLost } from "../../cluster/member/events.ts";
+import { verdictOf } from "./verdict.ts";
+
+const verdict = ({ world }: AlertBench, leader: string | null = "n1", ...unheard: readonly string[]) =>
+  verdictOf(world, 1, { member: "n1", leader, unheard });
+
+it("names a member that is not heard before any alert does, and once when there is one", () => {
+  const bench = new AlertBench();
+  expect(verdict(bench)).toMatchObject({ status: "healthy", headline: "3 of 3 voters answer, n1 leads" });
+  const reasons = [
+    { rule: "member-down", thing: { noun: "node", id: "n2" }, needsPerson: true, next: { command: "aether cluster start" } },
+    { rule: "quorum-margin" },
+  ];
+  expect(verdict(bench, "n1", "n2")).toMatchObject({
+    status: "critical",
+    headline: "member n2 does not answer (and 1 more)",
+    reasons,
+  });
+  bench.apply(NodeLost.of("n2", {}));
+  bench.wait(minutes(2));
+  expect(bench.firing).toEqual(["quorum-margin:home critical", "member-down:n2 warning"]);
+  expect(verdict(bench, "n1", "n2").reasons.map(({ alert }) => alert)).toEqual(["member-down:n2", "quorum-margin:home"]);
+});
+
+it("without a quorum offers no button, and no silence hides that", () => {
+  const bench = new AlertBench();
+  expect(verdict(bench, null, "n2", "n3").reasons.map(({ rule, action }) => [rule, action])).toEqual(
+    ["no-quorum", "member-down", "member-down"].map((rule) => [rule, null]),
+  );
+  bench.do(SilenceAlerts.of("*:*", { forMs: 60_000, because: "" }));
+  expect(verdict(bench, null, "n2", "n3")).toMatchObject({
+    status: "down",
+    headline: "no quorum: 1 of 3 voters answer, 2 needed",
+  });
+});
+
+it("brings a member back as its kind of cluster does", () => {
+  expect(downFinding("n2", "hetzner")).toMatchObject({
+    next: { command: "aether node power n2 on" },
+    action: { path: "/v1/nodes/n2/power" },
+  });
+  expect(downFinding("n2", "hetzner", false).next.command).toBe("aether cluster start");
+  expect(downFinding("n2", "hosts").next.when).toContain("aether node replace n2");
+  expect(downFinding("n2", "hosts").action).toBeUndefined();
+});
+
+it("makes one reason of a rack, and none of what is silenced", () => {
+  const [bench, rack] = [new AlertBench(), Array.from({ length: 40 }, (_, at) => `r${at + 10}`)];
+  bench.join(rack);
+  bench.lose(...rack);
+  bench.pass();
+  expect(verdict(bench).reasons).toMatchObject([
+    { count: 40, alert: "node-lost:*", summary: "node r10 is lost; likewise r11, r12, r13 and 36 more (40 alerts)" },
+  ]);
+  bench.do(SilenceAlerts.of("*:r*", { forMs: 60_000, because: "" }));
+  expect(verdict(bench)).toMatchObject({ status: "healthy", alerts: { warning: 0, silenced: 40 } });
+});

@@ -1,0 +1,112 @@
+/** The verdict of one member: the alerts in its rows, and ahead of them what it sees of the other members. */
+import { someOf } from "../alert/names.ts";
+import type { AlertShown } from "../alert/shapes.ts";
+import { showFiring } from "../alert/show.ts";
+import { firingRow, isCovered, silencePatterns, statementOf } from "../alert/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import type { Finding, Severity } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import {
+  downFinding,
+  isExpected,
+  isSilent,
+  marginFinding,
+  memberDown,
+  quorumMargin,
+  votersOf,
+} from "../../cluster/member/conditions.ts";
+import { joinedMembers } from "../../cluster/member/state.ts";
+import type { Reason, Verdict } from "./shapes.ts";
+import { counted, noQuorumReason, reasonOf, withJudgement } from "./wording.ts";
+
+/** What a member knows besides its rows. */
+export interface MemberSight {
+  readonly member: string;
+  readonly leader: string | null;
+  /** The other members that it has not heard for some seconds. */
+  readonly unheard: readonly string[];
+}
+
+/** Without `sight` it goes by the rows alone, as for a moment of the past. */
+export function verdictOf(world: World, index: number, sight?: MemberSight): Verdict {
+  const cluster = theCluster(world)?.row;
+  const name = cluster?.name ?? "";
+  const leader = sight === undefined ? (cluster?.leader?.node ?? null) : sight.leader;
+  // Without a leader nobody records who comes back.
+  const down = joinedMembers(world)
+    .filter(
+      (row) =>
+        isExpected(row) &&
+        row.name !== sight?.member &&
+        (sight?.unheard.includes(row.name) === true || (leader !== null && isSilent(row))),
+    )
+    .map((row) => row.name);
+  const voters = votersOf(world).map((row) => row.name);
+  const silent = voters.filter((voter) => down.includes(voter));
+  const [needed, answering] = [Math.floor(voters.length / 2) + 1, voters.length - silent.length];
+  const quorum = { voters: voters.length, needed, answering, holds: leader !== null || sight === undefined };
+  // A quorum follows the leader, whoever this member fails to hear.
+  const margin = quorum.holds && answering >= needed ? marginFinding(voters.length, silent) : null;
+  const firing = showFiring(world);
+  const audible = firing.filter(({ silenced, rule }) => !silenced && rule !== memberDown.name && rule !== quorumMargin.name);
+  const reasons = [
+    ...(quorum.holds ? [] : [noQuorumReason(quorum)]),
+    ...down.flatMap((id) =>
+      seen(world, memberDown, { noun: "node", id }, downFinding(id, cluster?.provider ?? "local", quorum.holds)),
+    ),
+    ...(margin === null ? [] : seen(world, quorumMargin, { noun: "cluster", id: name }, margin)),
+    ...[...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(reasonsOf),
+  ];
+  const count = (pick: (alert: AlertShown) => boolean) => firing.filter(pick).reduce((sum, alert) => sum + alert.count, 0);
+  const alerts = {
+    critical: count(({ silenced, severity }) => !silenced && severity === "critical"),
+    warning: count(({ silenced, severity }) => !silenced && severity === "warning"),
+    silenced: count(({ silenced }) => silenced),
+  };
+  return withJudgement({ index, cluster: name, member: sight?.member ?? null, leader, quorum, reasons, alerts });
+}
+
+function seen(
+  world: World,
+  rule: { readonly name: string; readonly severity: Severity },
+  thing: { noun: string; id: string },
+  finding: Finding,
+): readonly Reason[] {
+  const id = `${rule.name}:${thing.id}`;
+  if (isCovered(silencePatterns(world), id)) return [];
+  const row = firingRow(world, id);
+  const reason = reasonOf(rule.name, row?.severity ?? rule.severity, finding, thing);
+  return [row === undefined ? reason : { ...reason, alert: id, since: row.since, acknowledged: row.acknowledged !== null }];
+}
+
+const separateReasonsMax = 3;
+
+/** Of one rule. What waits for a person keeps its button, and comes first. */
+function reasonsOf(group: readonly AlertShown[]): readonly Reason[] {
+  const sorted = group.toSorted(
+    (a, b) => Number(a.thing === null) - Number(b.thing === null) || Number(b.needsPerson) - Number(a.needsPerson),
+  );
+  const single = sorted.map((alert): Reason => {
+    const { rule, thing, id, count, since, acknowledged } = alert;
+    return { rule, ...statementOf(alert), thing, alert: id, count, since, acknowledged: acknowledged !== null };
+  });
+  const [first] = single;
+  if (first === undefined || single.length <= separateReasonsMax) return single;
+  const count = single.reduce((sum, reason) => sum + reason.count, 0);
+  const others = someOf(
+    sorted.slice(1).map(({ subject }) => subject),
+    separateReasonsMax,
+    count - 1,
+  );
+  return [
+    {
+      ...first,
+      severity: single.some(({ severity }) => severity === "critical") ? "critical" : "warning",
+      summary: `${first.summary}; likewise ${others} (${counted(count, "alert")})`,
+      alert: `${first.rule}:*`,
+      count,
+      since: Math.min(...sorted.map(({ since }) => since)),
+      acknowledged: single.every(({ acknowledged }) => acknowledged),
+    },
+  ];
+}

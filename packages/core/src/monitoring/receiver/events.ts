@@ -1,0 +1,67 @@
+import * as Schema from "effect/Schema";
+import { Next, Severity } from "../alert/events.ts";
+import { alertsLevel } from "../alert/names.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
+import { ReceiverSpec } from "./target.ts";
+
+const { Array: List, String: Text, Struct } = Schema;
+
+/** `count` counts subjects. `subjects` and `alerts` are the first few. */
+const part = <F extends Schema.Struct.Fields>(fields: F) =>
+  Struct({ count: Index, subjects: List(Text), alerts: List(Struct({ id: Text, summary: Text, since: Timestamp, ...fields })) });
+const Firing = part({ severity: Severity, next: Next });
+
+/** What a message says of one rule. */
+export const Group = Struct({
+  rule: Text,
+  severity: Severity,
+  /** Subjects that fire for this receiver, also those that are acknowledged or silenced. */
+  open: Index,
+  firing: Firing,
+  /** Told before, and not acknowledged. */
+  unanswered: Firing,
+  resolved: part({ until: Timestamp }),
+});
+export type Group = typeof Group.Type;
+
+export const Message = Struct({ cluster: Struct({ name: Text, id: Text }), at: Timestamp, groups: List(Group) });
+export type Message = typeof Message.Type;
+
+/** Empty: none. It holds no credentials, and nothing of what a server or a program has answered but its status. */
+export const Fault = diagnostic(500);
+
+const first = { v: 1, level: alertsLevel } as const;
+
+export const ReceiverSet = defineEvent({ ...first, type: "ReceiverSet", fields: { spec: ReceiverSpec } });
+export const ReceiverPaused = defineEvent({
+  ...first,
+  type: "ReceiverPaused",
+  fields: { why: Schema.Literals(["operator", "restored"]) },
+});
+export const ReceiverResumed = defineEvent({ ...first, type: "ReceiverResumed", fields: {} });
+export const ReceiverRemoved = defineEvent({ ...first, type: "ReceiverRemoved", fields: {} });
+export const ReceiverTestRequested = defineEvent({ ...first, type: "ReceiverTestRequested", fields: {} });
+export const ReceiverTested = defineEvent({ ...first, type: "ReceiverTested", fields: { fault: Fault } });
+/** How the last attempt or heartbeat went, where that is news. */
+export const ReceiverObserved = defineEvent({ ...first, type: "ReceiverObserved", fields: { fault: Fault } });
+/** The intent. Its index makes the idempotency key. */
+export const NotificationOrdered = defineEvent({ ...first, type: "NotificationOrdered", fields: { message: Message } });
+/** `fault`: some of its addresses were refused. */
+export const NotificationDelivered = defineEvent({ ...first, type: "NotificationDelivered", fields: { fault: Fault } });
+/** What it said goes into the next one. */
+export const NotificationAbandoned = defineEvent({ ...first, type: "NotificationAbandoned", fields: {} });
+
+export const receiverEvents = [
+  ReceiverSet,
+  ReceiverPaused,
+  ReceiverResumed,
+  ReceiverRemoved,
+  ReceiverTestRequested,
+  ReceiverTested,
+  ReceiverObserved,
+  NotificationOrdered,
+  NotificationDelivered,
+  NotificationAbandoned,
+];
+export type ReceiverEvent = EventOf<(typeof receiverEvents)[number]>;

@@ -1,0 +1,32 @@
+import type { Condition } from "../../kernel/condition.ts";
+import { parentOf, volumeJobs } from "../job/state.ts";
+
+const watched = { backup: "backup", verify: "verification of the backups", snapshot: "scheduled snapshot" };
+
+export const volumeBackupFailing: Condition = {
+  name: "volume-backup-failing",
+  about: "the last backup, verification or scheduled snapshot of a volume has failed",
+  severity: "warning",
+  forMs: 0,
+  // A volume has no catalog until a backup has succeeded.
+  alsoOf: "volume",
+  wokenBy: { [volumeJobs.name]: (_world, id) => [parentOf(id)] },
+  check(_row, id, world) {
+    const ended = world
+      .by(volumeJobs, "volume", id)
+      .filter(({ row }) => row.state === "failed" || row.state === "succeeded")
+      .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
+    const [, what] =
+      Object.entries(watched).find(([kind]) => {
+        const last = ended.find(({ row }) => row.task.kind === kind)?.row;
+        // Whoever asks for a snapshot sees it fail, and may never ask again.
+        return last?.state === "failed" && (kind !== "snapshot" || last.dueAt !== null);
+      }) ?? [];
+    if (what === undefined) return null;
+    return {
+      summary: `the last ${what} of volume ${id} has failed`,
+      next: { when: "to see why", command: `aether volume jobs ${id}` },
+      needsPerson: true,
+    };
+  },
+};

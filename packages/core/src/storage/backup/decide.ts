@@ -1,0 +1,208 @@
+/** The commands of jobs on volumes. They stand here because they read placements and catalogs. */
+import { agents } from "../../cluster/agent/state.ts";
+import { noReservation, plus } from "../../workloads/bid/protocol.ts";
+import { isSettled } from "../../cluster/generation/state.ts";
+import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import { isNewer } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { candidateOf, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { instancesOf, type Workload } from "../../workloads/scheduler/instances.ts";
+import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
+import { answers, workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
+import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
+import { specRefusal } from "../../workloads/tenant/policy.ts";
+import * as commands from "../job/commands.ts";
+import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../job/events.ts";
+import { snapshotsMax } from "../job/limits.ts";
+import type { JobTask, Outcome } from "../job/shapes.ts";
+import { isOpen, parentOf, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { VolumeReplicaDropped } from "../volume/events.ts";
+import { volumes } from "../volume/state.ts";
+import { award, dispatchOf, isTooOld } from "./dispatch.ts";
+import * as events from "./events.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { cancellation, jobId, jobsOf, request, reviewVolume } from "./review.ts";
+import { declarationOf, needsData, policyOf, snapshotsOf } from "./target.ts";
+
+const nothing: Decision = { events: [] };
+const openMax = 16;
+/** The rest is for those of the schedule. */
+const ownSnapshotsMax = snapshotsMax / 2;
+
+export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+export const noJob = (id: string): Rejection => reject("not_found", `there is no job ${id}`, "see: aether volume job list");
+
+export const volumeJobRules = [
+  commands.RequestVolumeJob.decidedBy((world, { id, task }, context) => {
+    const workload = visibleWorkload(world, context.actor, workloadOfVolume(world, id));
+    if (workload === undefined) return noVolume(id);
+    const isForeign = task.kind === "restore" && task.from !== id;
+    const refusal =
+      actorRefusal(world, context) ??
+      // Only who may declare the workload may choose what its volume holds.
+      (isForeign ? specRefusal(world, context.actor, workload.row.spec) : null) ??
+      taskRefusal(world, workload, id, task);
+    if (refusal !== null) return refusal;
+    const open = world.by(volumeJobs, "instance", parentOf(id));
+    if (open.length >= openMax) return reject("too_large", `${openMax} jobs wait already`, `see: aether volume job list ${id}`);
+    const rival = open.find(({ row }) => row.volume === id && replacesData(row.task) && !row.cancelling);
+    if (rival !== undefined && replacesData(task))
+      return reject("conflict", `${id} is being restored already`, `wait, or: aether volume job cancel ${rival.id}`);
+    // A restore waits neither for a dead node nor for upkeep.
+    const isInTheWay = ({ row }: VolumeJob): boolean =>
+      row.node !== null && !replacesData(row.task) && !row.cancelling
+        ? !answers(world, row.node) || (replacesData(task) && row.task.kind === "verify")
+        : false;
+    const job = jobId(id, context.bits);
+    const cancelled = replacesData(task) || task.kind === "list" ? open.filter(isInTheWay) : [];
+    return {
+      events: [...cancelled.map((each) => VolumeJobCancelOrdered.of(each.id, {})), request(world, job, task)],
+      answer: { job },
+    };
+  }),
+  commands.CancelVolumeJob.decidedBy((world, { id }, context) => {
+    const row = world.get(volumeJobs, id)?.row;
+    if (row === undefined || !sees(context.actor, row.tenant)) return noJob(id);
+    const refusal = actorRefusal(world, context);
+    if (refusal !== null) return refusal;
+    if (row.cancelling || row.state === "cancelled") return nothing;
+    if (!isOpen(row)) return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume job list ${row.volume}`);
+    if (row.state === "swapping")
+      return reject(
+        "conflict",
+        `${row.node} is replacing the data`,
+        `if it is dead: aether fence start ${row.node} --reason TEXT`,
+      );
+    return { events: [row.state === "queued" ? cancellation(id) : VolumeJobCancelOrdered.of(id, {})] };
+  }),
+  commands.ReportVolumeJob.decidedBy((world, { id, stamp, state }, { actor, bits }) => {
+    const job = world.get(volumeJobs, id);
+    if (job?.row.order?.node !== actor.name || job.row.order.index !== state.index) return nothing;
+    const { row } = job;
+    if (candidateOf(world, actor.name)?.incarnation !== row.order?.incarnation) return nothing;
+    if ("outcome" in state) return { events: ending(world, job, state.outcome, bits) };
+    if ("staged" in state)
+      return row.state === "running" && replacesData(row.task) ? { events: [VolumeJobStaged.of(id, {})] } : nothing;
+    return isNewer(stamp, row.report?.stamp)
+      ? { events: [VolumeJobProgressed.of(id, { stamp, progress: state.progress })] }
+      : nothing;
+  }),
+  commands.ReviewVolumeJobs.decidedBy((world, { id }, { at, bits }) => ({ events: reviewVolume(world, id, at, bits) })),
+  commands.AssignVolumeJob.decidedBy((world, { id, bids }) => {
+    const job = world.get(volumeJobs, id);
+    const isDue = job?.row.state === "queued" && isSettled(world) && "among" in dispatchOf(world, job);
+    return isDue ? { events: award(world, job, bids) } : nothing;
+  }),
+];
+
+function taskRefusal(world: World, workload: Workload, id: string, task: JobTask): Rejection | null {
+  const row = world.get(volumes, id)?.row;
+  const isDeclared = instancesOf(world, workload).some(({ slot, inSpec }) => inSpec && `${workload.id}.${slot}` === parentOf(id));
+  if (row === undefined && (needsData(task) || !isDeclared || declarationOf(world, id) === undefined)) return noVolume(id);
+  if (workload.row.wanted === "purged") return reject("conflict", `workload ${workload.id} is being purged`);
+  if (usesRepository(task) && policyOf(world, id, task).repository === undefined)
+    return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
+  if (replacesData(task) && !isSettled(world))
+    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  const readers = replacesData(task) ? readerRefusal(world, [world.get(volumes, id) ?? []].flat()) : null;
+  if (readers !== null) return readers;
+  const old = replacesData(task) && isShared(row?.driver ?? "") ? oldAgentRefusal(world, workload, id) : null;
+  if (old !== null) return old;
+  if (task.kind === "restore") return restoreRefusal(world, workload, id, task.node);
+  if (!needsData(task)) return null;
+  if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
+  if (!row.used) return reject("conflict", `volume ${id} has no data yet`, `see: aether workload show ${workload.id}`);
+  if (task.kind === "backup") return null;
+  const [snapshots, hint] = [snapshotsOf(world, id), `see: aether volume backup list ${id}`];
+  const exists = snapshots.some(({ name }) => "name" in task && name === task.name);
+  if (task.kind !== "snapshot") return exists ? null : reject("not_found", `${id} has no such snapshot`, hint);
+  if (exists || jobsOf(world, id).some((job) => isOpen(job.row) && "name" in job.row.task && job.row.task.name === task.name))
+    return reject("conflict", `${id} has a snapshot ${task.name} already`, "choose another name");
+  return snapshots.filter(({ scheduled }) => !scheduled).length < ownSnapshotsMax
+    ? null
+    : reject("too_large", `${id} has ${ownSnapshotsMax} snapshots`, `first: aether volume remove ${id} --snapshot NAME`);
+}
+
+/** It would not finish a swap that a crash has cut short: it would write to the old data, which the next agent then replaces. */
+function oldAgentRefusal(world: World, { row: { spec } }: Workload, id: string): Rejection | null {
+  for (const { id: node } of world.all(agents)) {
+    const candidate = candidateOf(world, node);
+    if (
+      candidate !== undefined &&
+      isTooOld(world, node) &&
+      answers(world, node) &&
+      ineligibility(candidate, spec.constraints) === null
+    )
+      return reject(
+        "conflict",
+        `${node} could get ${id}, and its agent is older than 0.4.0`,
+        `upgrade it, or: aether node drain ${node}`,
+      );
+  }
+  return null;
+}
+
+function restoreRefusal(
+  world: World,
+  { id: name, row: { spec } }: Workload,
+  id: string,
+  node: string | undefined,
+): Rejection | null {
+  const [declared, row] = [declarationOf(world, id), world.get(volumes, id)?.row];
+  if (declared === undefined) return reject("conflict", `workload ${name} no longer has this volume`, "add it to [[volumes]]");
+  if (spec.type === "daemon") {
+    const slot = parentOf(id).slice(name.length + 1);
+    if (node === undefined ? row === undefined || !answers(world, slot) : node !== slot)
+      return reject(
+        "conflict",
+        `the volume of a daemon stays on ${slot}`,
+        `add --node ${slot}, or restore another with --from-volume ${id}`,
+      );
+  }
+  if (node !== undefined) {
+    const candidate = candidateOf(world, node);
+    if (candidate === undefined) return reject("not_found", `there is no node ${node} with an agent`, "see: aether node list");
+    const why = mismatch(candidate, spec.constraints);
+    if (why !== null) return reject("conflict", `${node} cannot run ${name} (${why})`, "choose another node, or change the file");
+  }
+  if (row !== undefined || spec.tenant === undefined) return null;
+  const { reserved, instances } = accountOf(world, "tenant", spec.tenant);
+  const demand = { ...noReservation, diskBytes: declared.sizeBytes };
+  const excess = quotaExcess(world, spec.tenant, { reserved: plus(reserved, demand), instances });
+  return excess && reject("conflict", `with this volume, ${excess.detail}`, `see: aether tenant show ${spec.tenant}`);
+}
+
+/** The job's end, what it adds to the catalog, and the upkeep that follows a backup. */
+function ending(world: World, { id, row }: VolumeJob, outcome: Outcome, bits: string): readonly DomainEvent[] {
+  const { volume, task, order, dueAt } = row;
+  const [{ backup, backups, snapshot, snapshots, verifiedPercent, fault }, at] = [outcome, row.startedAt ?? 0];
+  const location = order?.policy.repository?.location;
+  const state = fault === undefined ? "succeeded" : row.cancelling ? "cancelled" : "failed";
+  const { backups: _backups, snapshots: _snapshots, ...short } = outcome;
+  const news: DomainEvent[] = [VolumeJobEnded.of(id, { state, outcome: task.kind === "list" ? outcome : short })];
+  // A replica that was assigned during the swap may have copied the old data.
+  if (row.state === "swapping" && world.get(volumes, volume)?.row.replica != null)
+    news.push(VolumeReplicaDropped.of(volume, { unwanted: false }));
+  if (snapshots !== undefined) {
+    const known = snapshotsOf(world, volume).filter(({ name }) => name !== snapshot?.name);
+    const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];
+    const present = all.filter(({ name }) => snapshots.includes(name)).slice(-snapshotsMax);
+    news.push(
+      events.VolumeSnapshotsListed.of(volume, { node: isShared(order?.driver ?? "") ? null : row.node, snapshots: present }),
+    );
+  }
+  if (location === undefined) return news;
+  if (backups !== undefined && (task.kind !== "list" || task.from === volume))
+    news.push(events.VolumeBackupsListed.of(volume, { location, backups }));
+  if (verifiedPercent !== undefined) news.push(events.VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
+  if (backup === undefined) return news;
+  const { addedBytes: _added, ...made } = backup;
+  news.push(events.VolumeBackedUp.of(volume, { location, backup: { ...made, at } }));
+  if (!jobsOf(world, volume).some((job) => job.row.state === "queued" && "upkeep" in job.row.task))
+    news.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));
+  return news;
+}

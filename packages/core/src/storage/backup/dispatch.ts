@@ -1,0 +1,135 @@
+/** Where a queued job can run, or what it waits for. */
+import { agents } from "../../cluster/agent/state.ts";
+import { isBidAnswer } from "../../workloads/bid/answer.ts";
+import { noReservation, type Reservation } from "../../workloads/bid/protocol.ts";
+import { scoreOf } from "../../workloads/bid/score.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { rulesOf } from "../../workloads/pool/state.ts";
+import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { accountOf } from "../../workloads/scheduler/ledger.ts";
+import { answers, specOfVolume, workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { isolationNeeds } from "../../workloads/workload/isolation.ts";
+import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
+import { faultCharsMax } from "../job/limits.ts";
+import { parentOf, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import { backendOf } from "../../workloads/spec/backup.ts";
+import { needsOf } from "../../workloads/spec/needs.ts";
+import { isOnNodeDisk, isShared, storageOf } from "../../workloads/spec/storage.ts";
+import { catalogOf } from "./state.ts";
+import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
+
+/** `among`: the nodes to ask for bids; null for all that match the workload. */
+export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
+
+export function dispatchOf(world: World, job: VolumeJob): Dispatch {
+  const { volume, task } = job.row;
+  const first = firstInLine(world, parentOf(volume));
+  if (first !== undefined && first.id !== job.id) return { waits: `job ${first.id} comes first` };
+  const home = world.get(volumes, volume)?.row.node;
+  const asked = task.kind === "restore" ? task.node : undefined;
+  if (task.kind === "restore" && answers(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
+    return { waits: `${volume} is being deleted on ${home}` };
+  if (asked !== undefined && asked !== home) return { among: [asked] };
+  if (home === undefined || !answers(world, home)) {
+    if (needsData(task) || asked !== undefined) return { waits: `${volume} is on ${home}, which does not answer` };
+    const sibling = task.kind === "restore" ? nodeOfSiblings(world, volume) : undefined;
+    return { among: sibling === undefined ? null : [sibling] };
+  }
+  if (isTooOld(world, home)) return { waits: `the agent of ${home} is older than 0.4.0; upgrade it` };
+  const other = task.kind === "backup" ? initialiserOf(world, volume) : undefined;
+  return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
+}
+
+/** An instance has one job at a time, so that hooks do not overlap. Restores, and the lists that lead to them, pass the queue. */
+function firstInLine(world: World, instance: string): VolumeJob | undefined {
+  const rank = ({ row }: VolumeJob): number =>
+    row.state !== "queued" ? 0 : replacesData(row.task) || row.task.kind === "list" ? 1 : 2;
+  const open = world.by(volumeJobs, "instance", instance);
+  return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
+}
+
+export const isTooOld = (world: World, node: string): boolean =>
+  (world.get(agents, node)?.row.report?.state.level ?? 0) < VolumeJobOrdered.level;
+
+/** An instance needs all its volumes on one node. */
+const nodeOfSiblings = (world: World, volume: string): string | undefined =>
+  world
+    .by(volumes, "workload", workloadOfVolume(world, volume))
+    .find(({ id, row }) => parentOf(id) === parentOf(volume) && !isShared(row.driver) && answers(world, row.node))?.row.node;
+
+function mayInit(world: World, volume: string): boolean {
+  const { location, backups } = catalogOf(world, volume);
+  return backups.length === 0 || location !== policyOf(world, volume).repository?.location;
+}
+
+/** Two `restic init` at once can leave a repository with two master keys. */
+function initialiserOf(world: World, volume: string): VolumeJob | undefined {
+  const location = policyOf(world, volume).repository?.location;
+  if (location === undefined || !mayInit(world, volume)) return undefined;
+  return world.by(volumeJobs, "initialises", location).find(({ row }) => answers(world, row.node ?? ""));
+}
+
+export function orderOn(world: World, { id, row: { volume, task, dueAt } }: VolumeJob, node: string): DomainEvent {
+  const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
+  const policy = policyOf(world, volume, task);
+  const scheduled = task.kind === "snapshot" && dueAt !== null ? snapshotsOf(world, volume).filter((each) => each.scheduled) : [];
+  const { location, backups } = catalogOf(world, volume);
+  const isOwn = task.kind === "restore" && task.from === volume && location === policy.repository?.location;
+  const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
+  const terms = {
+    node,
+    incarnation: candidateOf(world, node)?.incarnation ?? 0,
+    ...storageOf(known),
+    sizeBytes: known.sizeBytes,
+    machine: specOfVolume(world, volume)?.template.kind === "vm",
+    policy,
+    cluster: theCluster(world)?.row.clusterId ?? "",
+    mayInit: mayInit(world, volume),
+    ...(root !== undefined && { root }),
+    expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
+  };
+  return VolumeJobOrdered.of(id, { terms });
+}
+
+/** What a bidder must have: restic, the repository, and for a restore all that the instance needs. */
+export function requestOf(world: World, { row: { volume, task } }: VolumeJob): { reservation: Reservation; needs: string[] } {
+  const [spec, { repository }] = [specOfVolume(world, volume), policyOf(world, volume, task)];
+  const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
+  const backend = repository && backendOf(repository);
+  return {
+    reservation: { ...noReservation, diskBytes: declared === undefined || !isOnNodeDisk(declared) ? 0 : declared.sizeBytes },
+    needs: [
+      "program:restic",
+      ...(backend === "sftp" ? ["program:ssh"] : backend === "folder" ? [`folder:${repository?.location}/keys`] : []),
+      ...(declared && spec ? needsOf(spec.template, spec.tenant) : []),
+      ...(declared ? isolationNeeds(world, workloadOfVolume(world, volume)) : []),
+    ],
+  };
+}
+
+/** The order for the best bidder, or the news of why there is none. */
+export function award(world: World, job: VolumeJob, bids: Readonly<Record<string, unknown>>): readonly DomainEvent[] {
+  const scored = Object.entries(bids).map(([node, bid]) => ({ node, score: scoreOrLack(world, job, node, bid) }));
+  const able = scored.flatMap(({ node, score }) => (typeof score === "number" ? { node, score } : []));
+  const [best] = able.toSorted((a, b) => b.score - a.score);
+  if (best !== undefined) return [orderOn(world, job, best.node)];
+  const lacks = scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`);
+  const why = `no node can take it: ${lacks.join("; ") || "none matches the workload and answers"}`.slice(0, faultCharsMax);
+  return why === job.row.delay ? [] : [VolumeJobDelayed.of(job.id, { why })];
+}
+
+function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): number | string {
+  const [candidate, constraints] = [candidateOf(world, node), specOfVolume(world, job.row.volume)?.constraints];
+  if (candidate === undefined || constraints === undefined || !isBidAnswer(bid)) return "it does not answer";
+  const why = ineligibility(candidate, constraints);
+  if (why !== null) return `it cannot run the workload (${why})`;
+  if (isTooOld(world, node)) return "its agent is older than 0.4.0";
+  const [lack] = Object.values(bid.lacks);
+  if (lack !== undefined) return lack;
+  const supply = { offer: bid.offer, reserved: accountOf(world, "node", node).reserved, limits: candidate.profile.limits };
+  const score = scoreOf(requestOf(world, job).reservation, supply, rulesOf(world, constraints.pool));
+  return typeof score === "number" ? score : `it has no room (${score.reason})`;
+}

@@ -1,0 +1,41 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, listOf, NodeName, Timestamp } from "../../kernel/fields.ts";
+import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
+import { Backup, Snapshot } from "../job/shapes.ts";
+import { Location, Schedule } from "../../workloads/spec/backup.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+export const Next = Schema.Struct({ schedule: Schedule, at: Timestamp });
+
+/** In the entry that requests the job of the due time before. Null: there is no such schedule any more. */
+export const VolumeScheduleAdvanced = defineEvent({
+  ...first,
+  type: "VolumeScheduleAdvanced",
+  fields: { kind: Schema.Literals(["backup", "snapshot"]), next: Schema.NullOr(Next) },
+});
+export const VolumeBackedUp = defineEvent({ ...first, type: "VolumeBackedUp", fields: { location: Location, backup: Backup } });
+export const VolumeBackupsListed = defineEvent({
+  ...first,
+  type: "VolumeBackupsListed",
+  fields: { location: Location, backups: listOf(Backup, backupsListedMax) },
+});
+export const VolumeBackupsVerified = defineEvent({ ...first, type: "VolumeBackupsVerified", fields: { percent: Index } });
+export const VolumeSnapshotsListed = defineEvent({
+  ...first,
+  type: "VolumeSnapshotsListed",
+  fields: { node: Schema.NullOr(NodeName), snapshots: listOf(Snapshot, snapshotsMax) },
+});
+/** Its workload is purged. The repository stays as it is. */
+export const VolumeBackupsForgotten = defineEvent({ ...first, type: "VolumeBackupsForgotten", fields: {} });
+
+export const volumeBackupEvents = [
+  VolumeScheduleAdvanced,
+  VolumeBackedUp,
+  VolumeBackupsListed,
+  VolumeBackupsVerified,
+  VolumeSnapshotsListed,
+  VolumeBackupsForgotten,
+];
+export type VolumeBackupEvent = EventOf<(typeof volumeBackupEvents)[number]>;

@@ -1,0 +1,27 @@
+/** The nouns `volume-job` and `volume-backup` (docs/internals/volume-backups.md). */
+import { defineNoun } from "../../kernel/noun.ts";
+import { volumeJobEvents } from "../job/events.ts";
+import { evolveVolumeJob, volumeJobs } from "../job/state.ts";
+import { volumeJobView } from "../job/view.ts";
+import { volumeBackupFailing } from "./conditions.ts";
+import { volumeJobRules } from "./decide.ts";
+import { volumeBackupEvents } from "./events.ts";
+import { volumeBackupRoutes } from "./routes.ts";
+import { catalogs, evolveCatalog } from "./state.ts";
+
+export const volumeJob = defineNoun({
+  ...volumeJobs,
+  events: volumeJobEvents,
+  commands: volumeJobRules,
+  evolve: evolveVolumeJob,
+  view: volumeJobView,
+});
+
+export const volumeCatalog = defineNoun({
+  ...catalogs,
+  events: volumeBackupEvents,
+  commands: [],
+  evolve: evolveCatalog,
+  routes: [volumeBackupRoutes],
+  conditions: [volumeBackupFailing],
+});

@@ -1,0 +1,170 @@
+/** The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/volume-backups.md). */
+import { isProven } from "../../fencing/fence/state.ts";
+import { currentGeneration, generationId, generations, isSettled } from "../../cluster/generation/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { candidateOf } from "../../workloads/scheduler/eligibility.ts";
+import { answers, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
+import * as jobEvents from "../job/events.ts";
+import type { JobTask } from "../job/shapes.ts";
+import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
+import { isOpen, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import { nextDueTime } from "../../workloads/spec/schedule.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { dispatchOf, orderOn } from "./dispatch.ts";
+import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
+import { snapshotExcess } from "./snapshot-quota.ts";
+import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
+import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
+
+type Events = readonly DomainEvent[];
+
+const endedKept = 12;
+/** Due times further behind are merged into one job. */
+const backlogMs = 3_600_000;
+
+export const jobId = (volume: string, bits: string): string => `${volume}.${bits.slice(0, 8)}`;
+
+/** Oldest first. */
+export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
+  world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+
+/** Empty when there is nothing to do. `bits` name a new job. */
+export function reviewVolume(world: World, volume: string, now: number, bits: string): Events {
+  if (!isSettled(world)) return [];
+  const jobs = jobsOf(world, volume);
+  const steps = [
+    ...jobs.map((job) => () => stepOf(world, job)),
+    () => tidy(world, volume, jobs),
+    () => advanceSchedule(world, volume, "backup", now, bits),
+    () => advanceSchedule(world, volume, "snapshot", now, bits),
+  ];
+  for (const step of steps) {
+    const events = step();
+    if (events.length > 0) return events;
+  }
+  return [];
+}
+
+export const failure = (id: string, fault: string): DomainEvent =>
+  jobEvents.VolumeJobEnded.of(id, { state: "failed", outcome: { fault } });
+export const cancellation = (id: string): DomainEvent => jobEvents.VolumeJobEnded.of(id, { state: "cancelled", outcome: {} });
+
+function stepOf(world: World, job: VolumeJob): Events {
+  const { id, row } = job;
+  if (!isOpen(row)) return [];
+  const fault = nodeFault(world, job) ?? (row.state === "swapping" ? null : volumeFault(world, job));
+  if (fault !== null) return [failure(id, fault)];
+  if (row.cancelling) return answers(world, row.node ?? "") ? [] : [cancellation(id)];
+  if (row.state === "staged") return swapObstacle(world, job) === null ? swap(world, job) : [];
+  const dispatch = row.state === "queued" ? dispatchOf(world, job) : {};
+  if (!("node" in dispatch)) return [];
+  const excess = row.task.kind === "snapshot" ? snapshotExcess(world, row.volume, row.dueAt !== null) : null;
+  return [excess === null ? orderOn(world, job, String(dispatch.node)) : failure(id, excess)];
+}
+
+/** A node that is only silent may still finish. */
+function nodeFault(world: World, { row: { order, state } }: VolumeJob): string | null {
+  if (order === null) return null;
+  const { node, incarnation } = order;
+  const advice = state === "swapping" ? "; the data may be the old or the new: restore again" : "";
+  if (candidateOf(world, node)?.incarnation !== incarnation) return `${node} is no node any more${advice}`;
+  return isProven(world, node, incarnation) ? `${node} is fenced${advice}` : null;
+}
+
+function volumeFault(world: World, { row: { volume, task, requested, order } }: VolumeJob): string | null {
+  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
+  if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
+  // It may have ended in the entries that were lost, and would now replace what has been written since.
+  if (replacesData(task) && requested.index < (world.get(generations, generationId)?.index ?? 0))
+    return "the cluster was recovered meanwhile; look at the data before you restore again";
+  if (order === null && usesRepository(task) && policyOf(world, volume, task).repository === undefined)
+    return "its workload has no repository any more";
+  if (task.kind === "restore") {
+    const declared = declarationOf(world, volume);
+    if (declared === undefined) return "its workload no longer has this volume";
+    if (order !== null && isBeingDeletedOn(world, volume, order.node)) return `${volume} is removed`;
+    return order !== null && order.driver !== declared.driver ? "the volume's driver has changed" : null;
+  }
+  if (!needsData(task)) return null;
+  if (row?.wanted !== "kept") return `${volume} is removed`;
+  if (order === null && candidateOf(world, row.node) === undefined)
+    return `${volume} is on ${row.node}, which is no node any more`;
+  return order !== null && order.node !== row.node ? `${volume} has moved to ${row.node}` : null;
+}
+
+/** What a staged restore waits for. */
+export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob): string | null {
+  const [row, writer] = [world.get(volumes, volume)?.row, userOfVolume(world, volume)?.row.node];
+  if (writer !== undefined)
+    return answers(world, writer)
+      ? `its instance on ${writer} is stopping`
+      : `nothing proves that ${writer} has stopped writing; first: aether fence start ${writer} --reason TEXT`;
+  const read = readerRefusal(world, [world.get(volumes, volume) ?? []].flat());
+  if (read !== null) return `${read.message}; ${read.hint}`;
+  if (row?.promotion != null) return `the replica of ${volume} is being promoted`;
+  return answers(world, node ?? "") ? null : `${node} does not answer`;
+}
+
+/** The node becomes the primary first, so that it never holds restored data that its view tells it to set aside. */
+function swap(world: World, { id, row: { volume, tenant, order } }: VolumeJob): Events {
+  if (order === null) return [];
+  const [row, { node, driver, sizeBytes, location, options }] = [world.get(volumes, volume)?.row, order];
+  return [
+    ...(row === undefined ? [VolumeBound.of(volume, { node, driver, sizeBytes, tenant })] : []),
+    ...(row === undefined && location !== undefined ? [VolumeLocated.of(volume, { location, ...(options && { options }) })] : []),
+    ...(row?.replica == null ? [] : [VolumeReplicaDropped.of(volume, { unwanted: false })]),
+    VolumeRestored.of(volume, { node }),
+    jobEvents.VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 }),
+  ];
+}
+
+/** The newest job of each kind stays, because it says whether that kind fails. */
+function tidy(world: World, volume: string, jobs: readonly VolumeJob[]): Events {
+  const ended = jobs.filter(({ row }) => !isOpen(row));
+  const newest = new Map(ended.map((job) => [job.row.task.kind, job]));
+  const kept = [...ended.slice(-endedKept), ...newest.values()].filter(({ row }) =>
+    isOfWorkload(world, volume, row.requested.index),
+  );
+  const events: DomainEvent[] = ended
+    .filter((job) => !kept.includes(job))
+    .map(({ id }) => jobEvents.VolumeJobForgotten.of(id, {}));
+  const catalog = world.get(catalogs, volume)?.row;
+  if (catalog === undefined) return events;
+  if (!isOfWorkload(world, volume, catalog.created)) events.push(VolumeBackupsForgotten.of(volume, {}));
+  else if (catalog.snapshots.length > snapshotsOf(world, volume).length)
+    events.push(VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] }));
+  return events;
+}
+
+/** One entry requests the job of a due time and names the next, so no leader can skip or repeat one. */
+function advanceSchedule(world: World, volume: string, kind: "backup" | "snapshot", now: number, bits: string): Events {
+  const [schedule, known] = [scheduleOf(world, volume, kind), catalogOf(world, volume).next[kind]];
+  const advance = (after: number): DomainEvent => {
+    const at = schedule && nextDueTime(schedule, after);
+    return VolumeScheduleAdvanced.of(volume, { kind, next: schedule && at != null ? { schedule, at } : null });
+  };
+  if (!isSameJson(schedule, known?.schedule)) return [advance(now)];
+  if (known === null || now < known.at) return [];
+  if (jobsOf(world, volume).some(({ row }) => isOpen(row) && row.dueAt !== null && row.task.kind === kind)) return [];
+  return [request(world, jobId(volume, bits), { kind }, known.at), advance(Math.max(known.at, now - backlogMs))];
+}
+
+function scheduleOf(world: World, volume: string, kind: "backup" | "snapshot") {
+  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
+  const [policy, name] = [workload?.spec.backup, declarationOf(world, volume)?.name];
+  if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;
+  if (name === undefined || policy?.volumes?.includes(name) === false) return undefined;
+  return kind === "backup" ? policy?.schedule : policy?.snapshotSchedule;
+}
+
+export const request = (world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent =>
+  jobEvents.VolumeJobRequested.of(id, {
+    task,
+    tenant: world.get(workloads, workloadOfVolume(world, id))?.row.spec.tenant ?? null,
+    dueAt,
+  });

@@ -1,0 +1,94 @@
+import * as Schema from "effect/Schema";
+import { consistency, Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import { workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
+import { CancelVolumeJob, RequestVolumeJob } from "../job/commands.ts";
+import { JobTask } from "../job/shapes.ts";
+import { volumeJobs } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import { noJob, noVolume } from "./decide.ts";
+import { CatalogShown, JobShown } from "./shapes.ts";
+import { showCatalog, showJob } from "./show.ts";
+import { catalogs } from "./state.ts";
+import { declarationOf } from "./target.ts";
+
+const read = { method: "GET", roles: readers, tenants: "own" } as const;
+const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;
+const params = { id: Schema.String };
+
+export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backups and restores of volumes.", {
+  list: route({
+    ...read,
+    path: "/v1/volume-backups",
+    summary: "What the cluster knows of each volume's backups and snapshots",
+    description: "Of the backups, only the newest.",
+    query: listQuery,
+    success: named("VolumeBackupsList", Schema.Struct({ index: Count, volumes: Schema.Array(CatalogShown), ...nextPage })),
+    list: {
+      name: "volumes",
+      tables: [volumes, catalogs],
+      show: (_rows, id, { caller }, world): CatalogShown | undefined => {
+        const shown = visibleWorkload(world, caller, workloadOfVolume(world, id)) && showCatalog(world, id);
+        return shown && { ...shown, backups: shown.backups.slice(-1) };
+      },
+    },
+  }),
+  get: route({
+    ...read,
+    path: "/v1/volume-backups/{id}",
+    summary: "One volume's backups and snapshots",
+    description: "Also of a volume that is removed, or only declared. A job of the kind `list` reads the repository anew.",
+    params,
+    query: consistency,
+    success: CatalogShown,
+    read: (world, { params: { id }, caller }) =>
+      visibleWorkload(world, caller, workloadOfVolume(world, id)) && (world.get(volumes, id) ?? declarationOf(world, id))
+        ? showCatalog(world, id)
+        : noVolume(id),
+  }),
+  request: route({
+    ...write,
+    path: "/v1/volumes/{id}/jobs",
+    summary: "Ask for a snapshot, backup, verification or restore",
+    description: "`answer.job` is the new job's id.",
+    params,
+    payload: Schema.Struct({ task: JobTask }),
+    command: (_world, request) => RequestVolumeJob.unparsed(request.params.id, request.payload),
+  }),
+  jobs: route({
+    ...read,
+    path: "/v1/volume-jobs",
+    summary: "The jobs on volumes that are open, and the last that have ended",
+    query: listQuery,
+    success: named("VolumeJobs", Schema.Struct({ index: Count, jobs: Schema.Array(JobShown), ...nextPage })),
+    list: {
+      name: "jobs",
+      tables: [volumeJobs],
+      show: (rows, id, { caller }, world): JobShown | undefined => {
+        const job = rows.get(volumeJobs, id);
+        return job !== undefined && sees(caller, job.row.tenant) ? showJob(world, job) : undefined;
+      },
+    },
+  }),
+  job: route({
+    ...read,
+    path: "/v1/volume-jobs/{id}",
+    summary: "One job on a volume",
+    params,
+    query: consistency,
+    success: JobShown,
+    read: (world, { params: { id }, caller }) => {
+      const job = world.get(volumeJobs, id);
+      return job !== undefined && sees(caller, job.row.tenant) ? showJob(world, job) : noJob(id);
+    },
+  }),
+  cancel: route({
+    ...write,
+    path: "/v1/volume-jobs/{id}/cancel",
+    summary: "Cancel a job on a volume",
+    params,
+    command: (_world, request) => CancelVolumeJob.unparsed(request.params.id, {}),
+  }),
+});

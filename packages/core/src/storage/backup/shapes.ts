@@ -1,0 +1,48 @@
+/** Jobs and catalogs as the API shows them. */
+import * as Schema from "effect/Schema";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { Backup, JobTask, Outcome, Progress, Snapshot } from "../job/shapes.ts";
+import { jobStates } from "../job/state.ts";
+
+const [Text, Time] = [Schema.String, Schema.NullOr(Count)];
+
+export const JobShown = named(
+  "VolumeJob",
+  Schema.Struct({
+    id: Text,
+    volume: Text,
+    task: JobTask,
+    state: Schema.Literals(jobStates),
+    cancelling: Schema.Boolean,
+    node: Schema.NullOr(Text),
+    /** What it waits for. */
+    waiting: Schema.NullOr(Text),
+    progress: Schema.NullOr(Progress),
+    outcome: Outcome,
+    /** Of a scheduled one. */
+    dueAt: Time,
+    requestedAt: Count,
+    startedAt: Time,
+    endedAt: Time,
+  }),
+);
+export type JobShown = typeof JobShown.Type;
+
+export const CatalogShown = named(
+  "VolumeBackups",
+  Schema.Struct({
+    volume: Text,
+    repository: Schema.NullOr(Text),
+    /** Both oldest first. */
+    backups: Schema.Array(Backup),
+    snapshots: Schema.Array(Snapshot),
+    verified: Schema.NullOr(Schema.Struct({ at: Count, percent: Count })),
+    nextBackupAt: Time,
+    nextSnapshotAt: Time,
+    /** Those that have not ended. */
+    jobs: Schema.Array(JobShown),
+    /** Of the last snapshot, backup and verification, if they failed, and of scheduled jobs that wait for a node. */
+    problems: Schema.Array(Text),
+  }),
+);
+export type CatalogShown = typeof CatalogShown.Type;

@@ -1,0 +1,51 @@
+import { isSettled } from "../../cluster/generation/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { answers } from "../../workloads/scheduler/replicas.ts";
+import { isOpen, type VolumeJob } from "../job/state.ts";
+import { volumes } from "../volume/state.ts";
+import { dispatchOf } from "./dispatch.ts";
+import { jobsOf, swapObstacle } from "./review.ts";
+import type { CatalogShown, JobShown } from "./shapes.ts";
+import { catalogOf, isOfWorkload } from "./state.ts";
+import { policyOf, snapshotsOf } from "./target.ts";
+
+export function showJob(world: World, job: VolumeJob): JobShown {
+  const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
+  const [waiting, progress] = [waitingOf(world, job), report?.progress ?? null];
+  const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
+  return { id: job.id, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
+}
+
+function waitingOf(world: World, job: VolumeJob): string | null {
+  const { state, node, delay } = job.row;
+  if (!isOpen(job.row)) return null;
+  if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
+  if (state === "staged") return swapObstacle(world, job);
+  if (node !== null) return answers(world, node) ? null : `${node} does not answer`;
+  const dispatch = dispatchOf(world, job);
+  return "waits" in dispatch ? dispatch.waits : delay;
+}
+
+export function showCatalog(world: World, volume: string): CatalogShown {
+  const { location, backups, verified, next } = catalogOf(world, volume);
+  const repository = policyOf(world, volume).repository?.location ?? null;
+  const jobs = jobsOf(world, volume).filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
+  const open = jobs.filter(({ row }) => isOpen(row)).map((job) => showJob(world, job));
+  const failures = ["snapshot", "backup", "verify"].flatMap((kind) => {
+    const last = jobs.findLast(({ row }) => row.task.kind === kind && (row.state === "succeeded" || row.state === "failed"));
+    return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
+  });
+  const isStuck = !answers(world, world.get(volumes, volume)?.row.node ?? "");
+  const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
+  return {
+    volume,
+    repository,
+    backups: location === repository ? backups : [],
+    snapshots: snapshotsOf(world, volume),
+    verified: location === repository ? verified : null,
+    nextBackupAt: next.backup?.at ?? null,
+    nextSnapshotAt: next.snapshot?.at ?? null,
+    jobs: open,
+    problems: [...failures, ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`)],
+  };
+}

@@ -1,0 +1,80 @@
+/** A volume's catalog: the backups and snapshots that the cluster knows of, and the next due times. Its id is the volume's. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { backupsListedMax } from "../job/limits.ts";
+import type { Backup, Snapshot } from "../job/shapes.ts";
+import { volumes } from "../volume/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import type { Next, VolumeBackupEvent } from "./events.ts";
+
+export interface CatalogRow {
+  /** The index of its first entry. */
+  readonly created: number;
+  /** Of the repository that `backups` are in. */
+  readonly location: string | null;
+  /** Both oldest first. */
+  readonly backups: readonly Backup[];
+  readonly snapshots: readonly Snapshot[];
+  readonly snapshotsOn: string | null;
+  readonly verified: { readonly at: number; readonly percent: number } | null;
+  readonly next: Readonly<Record<"backup" | "snapshot", typeof Next.Type | null>>;
+}
+
+const emptyCatalog: CatalogRow = {
+  created: 0,
+  location: null,
+  backups: [],
+  snapshots: [],
+  snapshotsOn: null,
+  verified: null,
+  next: { backup: null, snapshot: null },
+};
+
+export const catalogs: Table<CatalogRow, "workload"> = {
+  name: "volume-backup",
+  indexes: { workload: (_row, id) => id.split(".", 1) },
+  due: ({ next: { backup, snapshot } }) =>
+    backup === null && snapshot === null ? null : Math.min(backup?.at ?? Infinity, snapshot?.at ?? Infinity),
+};
+
+/** A purged workload's name may go to another tenant before its rows are forgotten. A volume that is taken over stays with its tenant. */
+export const isOfWorkload = (world: World, id: string, index: number): boolean =>
+  world.get(volumes, id)?.row.workload !== undefined ||
+  index >= (world.get(workloads, workloadOfVolume(world, id))?.row.created ?? Infinity);
+
+export function catalogOf(world: World, volume: string): CatalogRow {
+  const row = world.get(catalogs, volume)?.row;
+  return row !== undefined && isOfWorkload(world, volume, row.created) ? row : emptyCatalog;
+}
+
+export function evolveCatalog(
+  before: CatalogRow | undefined,
+  event: VolumeBackupEvent,
+  { index, at }: EventContext,
+): CatalogRow | undefined {
+  const row = before ?? { ...emptyCatalog, created: index };
+  switch (event.type) {
+    case "VolumeScheduleAdvanced":
+      return { ...row, next: { ...row.next, [event.kind]: event.next } };
+    case "VolumeBackedUp": {
+      const known = inRepository(row, event.location);
+      return { ...known, backups: [...known.backups, event.backup].slice(-backupsListedMax) };
+    }
+    case "VolumeBackupsListed": {
+      const sized = (backup: Backup): Backup => row.backups.find(({ id }) => id === backup.id) ?? backup;
+      return { ...inRepository(row, event.location), backups: event.backups.map(sized) };
+    }
+    case "VolumeBackupsVerified":
+      return { ...row, verified: { at, percent: event.percent } };
+    case "VolumeSnapshotsListed":
+      return { ...row, snapshots: event.snapshots, snapshotsOn: event.node };
+    case "VolumeBackupsForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("volume-backup", event);
+  }
+}
+
+const inRepository = (row: CatalogRow, location: string): CatalogRow =>
+  row.location === location ? row : { ...row, location, backups: [], verified: null };

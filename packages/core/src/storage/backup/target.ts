@@ -1,0 +1,33 @@
+/** What the rows say of a job's volume: its declaration, its policy and its snapshots. */
+import type { World } from "../../kernel/world.ts";
+import { entryOfVolume, specOfVolume } from "../../workloads/scheduler/replicas.ts";
+import type { JobTask, Snapshot } from "../job/shapes.ts";
+import { volumes } from "../volume/state.ts";
+import { defaultBackupPolicy, type BackupPolicy } from "../../workloads/spec/backup.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { catalogOf } from "./state.ts";
+
+export const declarationOf = entryOfVolume;
+
+/** The others need only the repository, so any node can do them. */
+export const needsData = ({ kind }: JobTask): boolean => !["verify", "list", "restore"].includes(kind);
+
+/** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
+export function policyOf(world: World, volume: string, task?: JobTask): BackupPolicy {
+  const own = specOfVolume(world, volume);
+  const source = task !== undefined && "from" in task ? specOfVolume(world, task.from) : undefined;
+  const isUsable = source?.backup?.repository !== undefined && source.tenant === own?.tenant;
+  return (isUsable ? source : own)?.backup ?? defaultBackupPolicy;
+}
+
+/** They stay behind when the volume goes on on another node. */
+export function snapshotsOf(world: World, volume: string): readonly Snapshot[] {
+  const [{ snapshots, snapshotsOn }, row] = [catalogOf(world, volume), world.get(volumes, volume)?.row];
+  return row?.wanted === "kept" && (snapshotsOn === null || snapshotsOn === row.node) ? snapshots : [];
+}
+
+/** The deletion would also take what is being restored there. */
+export function isBeingDeletedOn(world: World, volume: string, node: string): boolean {
+  const row = world.get(volumes, volume)?.row;
+  return row?.wanted === "deleted" && (row.node === node || isShared(row.driver));
+}

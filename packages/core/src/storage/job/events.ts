@@ -1,0 +1,69 @@
+import * as Schema from "effect/Schema";
+import { Stamp } from "../../cluster/agent/events.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { BackupPolicy } from "../../workloads/spec/backup.ts";
+import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
+import { snapshotsMax } from "./limits.ts";
+import { Fault, JobTask, Outcome, Progress, Root, SnapshotName } from "./shapes.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+/** All that the node needs besides the task. A later change of the workload does not reach it. */
+export const Terms = Schema.Struct({
+  node: NodeName,
+  incarnation: Index,
+  driver: VolumeDriver,
+  location: Schema.optionalKey(VolumeLocation),
+  options: Schema.optionalKey(MountOptions),
+  sizeBytes: Bytes,
+  machine: Schema.Boolean,
+  policy: BackupPolicy,
+  cluster: text(64),
+  /** No backup in this repository is known, so a missing one is made. */
+  mayInit: Schema.Boolean,
+  /** Of the backup to restore, if the catalog has it. The node then need not look it up, which derives the key once more. */
+  root: Schema.optionalKey(Root),
+  /** Snapshots to delete once the new one is taken. */
+  expired: listOf(SnapshotName, snapshotsMax),
+});
+export type Terms = typeof Terms.Type;
+
+/** `dueAt`: of a scheduled one. */
+export const VolumeJobRequested = defineEvent({
+  ...first,
+  type: "VolumeJobRequested",
+  fields: { task: JobTask, tenant: Schema.NullOr(Name), dueAt: Schema.NullOr(Timestamp) },
+});
+/** No node that was asked can take it. */
+export const VolumeJobDelayed = defineEvent({ ...first, type: "VolumeJobDelayed", fields: { why: Fault } });
+export const VolumeJobOrdered = defineEvent({ ...first, type: "VolumeJobOrdered", fields: { terms: Terms } });
+export const VolumeJobProgressed = defineEvent({
+  ...first,
+  type: "VolumeJobProgressed",
+  fields: { stamp: Stamp, progress: Progress },
+});
+/** The data to restore is verified and ready. The instance is stopped now. */
+export const VolumeJobStaged = defineEvent({ ...first, type: "VolumeJobStaged", fields: {} });
+/** No placement of the instance is live. */
+export const VolumeJobSwapOrdered = defineEvent({ ...first, type: "VolumeJobSwapOrdered", fields: { generation: Index } });
+export const VolumeJobCancelOrdered = defineEvent({ ...first, type: "VolumeJobCancelOrdered", fields: {} });
+export const VolumeJobEnded = defineEvent({
+  ...first,
+  type: "VolumeJobEnded",
+  fields: { state: Schema.Literals(["succeeded", "failed", "cancelled"]), outcome: Outcome },
+});
+export const VolumeJobForgotten = defineEvent({ ...first, type: "VolumeJobForgotten", fields: {} });
+
+export const volumeJobEvents = [
+  VolumeJobRequested,
+  VolumeJobDelayed,
+  VolumeJobOrdered,
+  VolumeJobProgressed,
+  VolumeJobStaged,
+  VolumeJobSwapOrdered,
+  VolumeJobCancelOrdered,
+  VolumeJobEnded,
+  VolumeJobForgotten,
+];
+export type VolumeJobEvent = EventOf<(typeof volumeJobEvents)[number]>;

@@ -1,0 +1,33 @@
+/** Who may declare which backup policy. */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { execRefusal } from "../../workloads/tenant/policy.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { VolumeJobRequested } from "./events.ts";
+
+/** The agent reaches the repository from the node's own network and unpacks it with its own rights, so no tenant chooses it. */
+export function backupPolicyRefusal(world: World, actor: Identity, id: string, { backup }: WorkloadSpec): Rejection | null {
+  if (backup === undefined) return null;
+  const { level } = VolumeJobRequested;
+  if ((theCluster(world)?.row.featureLevel ?? 1) < level)
+    return reject("feature_level", `[backup] needs feature level ${level}`, "see: aether cluster upgrade --help");
+  if (tenantOf(actor) === undefined) return null;
+  // A hook is a shell, also in an instance that still runs what an operator has declared.
+  const live =
+    (backup.before ?? backup.after) ? world.by(placements, "workload", id).filter(({ row }) => row.ended === null) : [];
+  const [shell = null] = live.flatMap(({ row }) => execRefusal(world, actor, row) ?? []);
+  if (shell !== null || backup.repository === undefined) return shell;
+  return isSameJson(backup.repository, world.get(workloads, id)?.row.spec.backup?.repository)
+    ? null
+    : reject(
+        "forbidden",
+        "a tenant's people may not choose the repository or its keys",
+        "ask an operator of the cluster to run this file",
+      );
+}

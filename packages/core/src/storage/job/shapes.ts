@@ -1,0 +1,73 @@
+/** What is asked of a job on a volume, and what its node reports (docs/internals/volume-backups.md). */
+import * as Schema from "effect/Schema";
+import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { backupsListedMax, faultCharsMax, othersMax, snapshotNamePattern, snapshotsMax, volumeIdPattern } from "./limits.ts";
+
+const optional = Schema.optionalKey;
+
+export const VolumeId = matching(volumeIdPattern, "WORKLOAD.SLOT.NAME");
+export const SnapshotName = matching(snapshotNamePattern, "1 to 32 lower-case letters, digits and inner hyphens");
+export const BackupId = hex(8, 64);
+export const Fault = text(faultCharsMax);
+
+const kind = Schema.Literal;
+
+/** `from`: the volume of which the backups were made. */
+export const JobTask = Schema.Union([
+  Schema.Struct({ kind: kind("snapshot"), name: optional(SnapshotName) }),
+  Schema.Struct({ kind: kind("remove-snapshot"), name: SnapshotName }),
+  Schema.Struct({ kind: kind("rollback"), name: SnapshotName }),
+  Schema.Struct({ kind: kind("backup") }),
+  /** `upkeep`: it follows a backup, reads the policy's share, and applies the rules of retention. Otherwise it reads all. */
+  Schema.Struct({ kind: kind("verify"), upkeep: optional(Schema.Literal(true)) }),
+  Schema.Struct({ kind: kind("list"), from: VolumeId }),
+  Schema.Struct({ kind: kind("restore"), from: VolumeId, backup: BackupId, node: optional(NodeName) }),
+]);
+export type JobTask = typeof JobTask.Type;
+
+export const Consistency = Schema.Literals(["stopped", "snapshot", "frozen", "hook", "none"]);
+export type Consistency = typeof Consistency.Type;
+
+/** Owner and octal mode of the top folder. */
+export const Root = matching(/^\d{1,10}:\d{1,10}:[0-7]{1,4}$/, "UID:GID:MODE");
+
+/** `id` is restic's short one. restic 0.14 tells the size only while it makes the backup. */
+export const Backup = Schema.Struct({
+  id: BackupId,
+  at: Timestamp,
+  bytes: Schema.NullOr(Index),
+  consistency: Consistency,
+  root: optional(Root),
+});
+export type Backup = typeof Backup.Type;
+
+export const Snapshot = Schema.Struct({ name: SnapshotName, at: Timestamp, consistency: Consistency, scheduled: Schema.Boolean });
+export type Snapshot = typeof Snapshot.Type;
+
+export const Progress = Schema.Struct({ step: text(100), doneBytes: optional(Index), totalBytes: optional(Index) });
+export type Progress = typeof Progress.Type;
+
+/** A job can have made something and still have a fault, such as that of its second hook. */
+export const Outcome = Schema.Struct({
+  fault: optional(Fault),
+  backup: optional(
+    Schema.Struct({ id: BackupId, bytes: Index, addedBytes: Index, consistency: Consistency, root: optional(Root) }),
+  ),
+  snapshot: optional(Schema.Struct({ name: SnapshotName, consistency: Consistency })),
+  /** All that the volume has now. */
+  snapshots: optional(listOf(SnapshotName, 2 * snapshotsMax)),
+  /** The newest, oldest first. */
+  backups: optional(listOf(Backup, backupsListedMax)),
+  /** Other volumes of its tenant that the repository has backups of. */
+  others: optional(listOf(VolumeId, othersMax)),
+  verifiedPercent: optional(Index),
+});
+export type Outcome = typeof Outcome.Type;
+
+/** `index` is that of the order which it answers. */
+export const JobReport = Schema.Union([
+  Schema.Struct({ index: Index, progress: Progress }),
+  Schema.Struct({ index: Index, staged: Schema.Literal(true) }),
+  Schema.Struct({ index: Index, outcome: Outcome }),
+]);
+export type JobReport = typeof JobReport.Type;

@@ -1,0 +1,93 @@
+/** A job on a volume: a snapshot, a backup, a restore. Its id is the volume's, a dot and eight hex digits. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Epoch, Stamp } from "../../kernel/view.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import type { Terms, VolumeJobEvent } from "./events.ts";
+import type { JobTask, Outcome, Progress } from "./shapes.ts";
+
+export const jobStates = ["queued", "running", "staged", "swapping", "succeeded", "failed", "cancelled"] as const;
+
+export interface VolumeJobRow {
+  readonly volume: string;
+  readonly tenant: string | null;
+  readonly task: JobTask;
+  readonly dueAt: number | null;
+  readonly requested: { readonly index: number; readonly at: number };
+  readonly state: (typeof jobStates)[number];
+  readonly cancelling: boolean;
+  /** Why no node took it when they were last asked. */
+  readonly delay: string | null;
+  readonly node: string | null;
+  /** From its order to its end. `index` is that of the newest order. */
+  readonly order: (Terms & { readonly index: number; readonly swap: Epoch | null }) | null;
+  readonly report: { readonly stamp: Stamp; readonly progress: Progress } | null;
+  readonly startedAt: number | null;
+  readonly endedAt: number | null;
+  readonly outcome: Outcome;
+}
+export type VolumeJob = Stored<VolumeJobRow>;
+
+/** A job's volume, or a volume's instance. */
+export const parentOf = (id: string): string => id.slice(0, id.lastIndexOf("."));
+export const isOpen = ({ endedAt }: VolumeJobRow): boolean => endedAt === null;
+export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
+export const replacesData = ({ kind }: JobTask): boolean => kind === "restore" || kind === "rollback";
+
+export const volumeJobs: Table<VolumeJobRow, "workload" | "volume" | "instance" | "open" | "view" | "initialises"> = {
+  name: "volume-job",
+  indexes: {
+    workload: (_row, id) => id.split(".", 1),
+    volume: ({ volume }) => [volume],
+    instance: (row) => (isOpen(row) ? [parentOf(row.volume)] : []),
+    open: (row) => (isOpen(row) ? ["yes", row.state] : []),
+    view: ({ order }) => (order === null ? [] : [order.node]),
+    initialises: ({ order, task }) =>
+      task.kind === "backup" && order?.mayInit === true ? [order.policy.repository?.location ?? ""] : [],
+  },
+};
+
+/** While there is one, the instance gets no placement. */
+export const restoreOf = (world: World, instance: string): VolumeJob | undefined =>
+  world.by(volumeJobs, "instance", instance).find(({ row }) => replacesData(row.task));
+
+export const mustStopForRestore = (world: World, instance: string): boolean =>
+  world.by(volumeJobs, "instance", instance).some(({ row }) => row.state === "staged" && !row.cancelling);
+
+export function evolveVolumeJob(
+  row: VolumeJobRow | undefined,
+  event: VolumeJobEvent,
+  { index, at }: EventContext,
+): VolumeJobRow | undefined {
+  if (event.type === "VolumeJobRequested") {
+    const { id, task, tenant, dueAt } = event;
+    const unset = { delay: null, node: null, order: null, report: null, startedAt: null, endedAt: null, outcome: {} };
+    return { volume: parentOf(id), tenant, task, dueAt, requested: { index, at }, state: "queued", cancelling: false, ...unset };
+  }
+  if (row === undefined) throw new Error(`${event.type} of volume job ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "VolumeJobDelayed":
+      return { ...row, delay: event.why };
+    case "VolumeJobOrdered": {
+      const order = { ...event.terms, index, swap: null };
+      return { ...row, state: "running", delay: null, node: order.node, order, startedAt: at };
+    }
+    case "VolumeJobProgressed":
+      return { ...row, report: { stamp: event.stamp, progress: event.progress } };
+    case "VolumeJobStaged":
+      return { ...row, state: "staged", report: null };
+    case "VolumeJobSwapOrdered":
+      return {
+        ...row,
+        state: "swapping",
+        order: row.order && { ...row.order, index, swap: { generation: event.generation, index } },
+      };
+    case "VolumeJobCancelOrdered":
+      return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
+    case "VolumeJobEnded":
+      return { ...row, state: event.state, outcome: event.outcome, endedAt: at, cancelling: false, order: null, report: null };
+    case "VolumeJobForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("volume-job", event);
+  }
+}

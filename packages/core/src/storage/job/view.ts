@@ -1,0 +1,27 @@
+import { agents } from "../../cluster/agent/state.ts";
+import type { NounView } from "../../kernel/view.ts";
+import { ReportVolumeJob } from "./commands.ts";
+import { VolumeJobOrdered } from "./events.ts";
+import type { VolumeJobRow } from "./state.ts";
+
+/** A job as its node's view has it, under "volume-job/ID". */
+export type JobOrder = NonNullable<VolumeJobRow["order"]> &
+  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling"> & { readonly at: number; readonly scheduled?: true };
+
+export const volumeJobView: NounView<VolumeJobRow> = {
+  to: { index: "view" },
+  needs: () => VolumeJobOrdered.level,
+  render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt }, level, world): JobOrder | undefined =>
+    order === null || world.get(agents, order.node)?.row.incarnation !== order.incarnation
+      ? undefined
+      : {
+          ...order,
+          volume,
+          tenant,
+          task,
+          cancelling,
+          at: startedAt ?? 0,
+          ...(level >= 6 && dueAt !== null && { scheduled: true }),
+        },
+  receipt: ReportVolumeJob.type,
+};

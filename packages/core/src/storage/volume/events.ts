@@ -1,0 +1,100 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
+
+const first = { v: 1, level: 3 } as const;
+
+export const Binding = Schema.Struct({ node: NodeName, driver: VolumeDriver, sizeBytes: Bytes, tenant: Schema.NullOr(Name) });
+export type Binding = typeof Binding.Type;
+
+export const VolumeBound = defineEvent({ ...first, type: "VolumeBound", fields: Binding.fields });
+/** An instance has run with it. From now on a node that lacks its data does not make it anew. */
+export const VolumeUsed = defineEvent({ ...first, type: "VolumeUsed", fields: {} });
+export const VolumeDeletionOrdered = defineEvent({ ...first, type: "VolumeDeletionOrdered", fields: {} });
+export const VolumeDeleted = defineEvent({ ...first, type: "VolumeDeleted", fields: {} });
+/** The row goes and no data is touched: it was never used, or was to be deleted and its node is gone. */
+export const VolumeReleased = defineEvent({ ...first, type: "VolumeReleased", fields: {} });
+
+/** `source`: the incarnation of the primary's agent. */
+export const Copy = Schema.Struct({ asOf: Timestamp, bytes: Index, source: Index });
+export type Copy = typeof Copy.Type;
+export const Fault = text(500);
+export const Folders = listOf(text(4_096), 8);
+
+/** Only a shared volume does. */
+export const VolumeMoved = defineEvent({ ...first, type: "VolumeMoved", fields: { node: NodeName } });
+export const VolumeReplicaAssigned = defineEvent({
+  ...first,
+  type: "VolumeReplicaAssigned",
+  fields: { node: NodeName, incarnation: Index },
+});
+/** `unwanted`: no other replica follows. */
+export const VolumeReplicaDropped = defineEvent({ ...first, type: "VolumeReplicaDropped", fields: { unwanted: Schema.Boolean } });
+export const VolumeCopied = defineEvent({ ...first, type: "VolumeCopied", fields: Copy.fields });
+export const VolumeCopyFailed = defineEvent({ ...first, type: "VolumeCopyFailed", fields: { fault: Fault } });
+export const VolumePromotionOrdered = defineEvent({
+  ...first,
+  type: "VolumePromotionOrdered",
+  fields: { lossMs: Index, generation: Index },
+});
+export const VolumePromoted = defineEvent({ ...first, type: "VolumePromoted", fields: {} });
+export const VolumePromotionAbandoned = defineEvent({
+  ...first,
+  type: "VolumePromotionAbandoned",
+  fields: { fault: Schema.NullOr(Fault) },
+});
+export const VolumeLeftoversReported = defineEvent({
+  ...first,
+  type: "VolumeLeftoversReported",
+  fields: { node: NodeName, folders: Folders },
+});
+/** A restore is about to replace its data on this node. */
+export const VolumeRestored = defineEvent({ v: 1, level: 4, type: "VolumeRestored", fields: { node: NodeName } });
+
+const fourth = { v: 1, level: 4 } as const;
+
+export const Location = Schema.Struct({ location: VolumeLocation, options: Schema.optionalKey(MountOptions) });
+/** It follows the binding. Later only the options change. */
+export const VolumeLocated = defineEvent({ ...fourth, type: "VolumeLocated", fields: Location.fields });
+export const VolumeGrown = defineEvent({ ...fourth, type: "VolumeGrown", fields: { sizeBytes: Bytes } });
+/** This workload is its writer from now on. */
+export const VolumeAdopted = defineEvent({ ...fourth, type: "VolumeAdopted", fields: { workload: Name } });
+/** The workloads that may have instances which read it. */
+export const VolumeReadersChanged = defineEvent({
+  ...fourth,
+  type: "VolumeReadersChanged",
+  fields: { readers: Schema.Array(Name) },
+});
+
+export const PromotionEpoch = Schema.Struct({ generation: Index, index: Index });
+/** The node was promoted in a part of the log that a recovery has lost. */
+export const VolumeReclaimed = defineEvent({
+  ...fourth,
+  type: "VolumeReclaimed",
+  fields: { node: NodeName, epoch: PromotionEpoch },
+});
+
+export const volumeEvents = [
+  VolumeBound,
+  VolumeUsed,
+  VolumeDeletionOrdered,
+  VolumeDeleted,
+  VolumeReleased,
+  VolumeMoved,
+  VolumeReplicaAssigned,
+  VolumeReplicaDropped,
+  VolumeCopied,
+  VolumeCopyFailed,
+  VolumePromotionOrdered,
+  VolumePromoted,
+  VolumePromotionAbandoned,
+  VolumeLeftoversReported,
+  VolumeRestored,
+  VolumeLocated,
+  VolumeGrown,
+  VolumeAdopted,
+  VolumeReadersChanged,
+  VolumeReclaimed,
+];
+export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

@@ -1,0 +1,41 @@
+import type { Epoch } from "../../kernel/view.ts";
+import { isOnNodeDisk, type Storage } from "../../workloads/spec/storage.ts";
+
+/** A volume as a node's view has it, under "volume/ID". The node deletes data only on `deleted`, and then reports `{deleted: index}`. */
+export interface VolumeOrder extends Storage {
+  readonly wanted: "kept" | "deleted";
+  /** Of the entry that gave the order. */
+  readonly index: number;
+  readonly sizeBytes: number;
+  /** It has data, so no start may make it anew. */
+  readonly used?: boolean;
+  /** Of a volume that is or was replicated. Nodes that had a part before get it too. */
+  readonly holders?: Holders;
+}
+
+export interface Holders {
+  readonly primary: string;
+  readonly replica: string | null;
+  /** Earlier replicas may delete their copies. */
+  readonly superseded: boolean;
+  readonly promoting: boolean;
+  /** Of the promotion that made this node the primary. */
+  readonly promoted: Epoch | null;
+  /** The cluster takes the receipt `{promoted}`. */
+  readonly reclaims?: true;
+}
+
+/** The first frame of a stream between a primary and its replica. `index` is that of the volume's order. */
+export interface CopyOrder {
+  readonly t: "volume-send" | "volume-receive";
+  readonly volume: string;
+  readonly index: number;
+  readonly maxPauseMs: number;
+}
+
+/** Of an entry without `from`. `volumeIdOf` serves all. */
+export const volumeId = (workload: string, slot: string, name: string): string => `${workload}.${slot}.${name}`;
+
+/** Whether its size counts against this node's disk. */
+export const takesRoomOn = ({ holders, ...storage }: VolumeOrder, node: string): boolean =>
+  isOnNodeDisk(storage) && (holders === undefined || holders.primary === node || holders.replica === node);

@@ -1,0 +1,189 @@
+/** A volume: data of one instance. It outlives placements, and holds its size in the ledger of each node that stores it. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Epoch } from "../../kernel/view.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import type { Binding, Copy, VolumeEvent } from "./events.ts";
+import type { VolumeOrder } from "./order.ts";
+import { isOnNodeDisk, isShared, volumeIdOf, type VolumeUse } from "../../workloads/spec/storage.ts";
+
+export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options"> {
+  /** Its writer. Default: the beginning of its id. */
+  readonly workload?: string;
+  readonly readers?: readonly string[];
+  readonly used: boolean;
+  readonly replica: {
+    readonly node: string;
+    readonly incarnation: number;
+    readonly copy: Copy | null;
+    readonly unpackFault: string | null;
+  } | null;
+  /** Why the last copy failed, or why there is no replica. */
+  readonly fault: string | null;
+  /** The copies of earlier replicas are not needed. */
+  readonly superseded: boolean;
+  /** The one under way, and the last that was completed. */
+  readonly promotion: Promotion | null;
+  readonly promoted: Promotion | null;
+  /** `folders` is null until the node has learnt that it lost its part. */
+  readonly leftovers: readonly { readonly node: string; readonly folders: readonly string[] | null }[];
+}
+export type Volume = Stored<VolumeRow>;
+
+interface Promotion {
+  readonly epoch: Epoch;
+  readonly from: string;
+  readonly at: number;
+  /** Null: a recovery has lost the record of it. */
+  readonly lossMs: number | null;
+}
+
+type HolderEvent = Extract<
+  VolumeEvent,
+  { type: `Volume${"Replica" | "Cop" | "Promot" | "Leftovers" | "Reclaimed" | "Restored"}${string}` }
+>;
+
+const leftoversMax = 16;
+
+export const unreplicated = {
+  replica: null,
+  fault: null,
+  superseded: false,
+  promotion: null,
+  promoted: null,
+  leftovers: [],
+} as const;
+
+/** The workload that it belongs to. */
+export const writerOf = ({ id, row }: Pick<Volume, "id" | "row">): string => row.workload ?? id.slice(0, id.indexOf("."));
+
+const holdersOf = ({ node, replica }: VolumeRow): readonly string[] => (replica === null ? [node] : [node, replica.node]);
+export const viewersOf = (row: VolumeRow): readonly string[] => [
+  ...new Set([...holdersOf(row), ...row.leftovers.map(({ node }) => node)]),
+];
+
+export const volumes: Table<VolumeRow, "workload" | "name" | "node" | "view" | "kept" | "copied" | "tenant"> = {
+  name: "volume",
+  indexes: {
+    workload: (row, id) => [writerOf({ id, row })],
+    name: (_row, id) => id.split(".", 1),
+    node: holdersOf,
+    view: viewersOf,
+    kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
+    copied: ({ wanted, replica }) => (wanted === "kept" && replica?.copy ? [replica.node] : []),
+    tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
+  },
+  sums: {
+    node: (row) => ({ diskBytes: isOnNodeDisk(row) ? row.sizeBytes : 0 }),
+    tenant: (row) => ({ diskBytes: row.sizeBytes * holdersOf(row).length }),
+  },
+};
+
+/** Those of these names that the instance has. */
+export const volumesOf = (
+  world: World,
+  workload: string,
+  slot: string,
+  named: readonly VolumeUse[],
+): readonly Stored<VolumeRow>[] => named.flatMap((entry) => world.get(volumes, volumeIdOf(workload, slot, entry)) ?? []);
+
+export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
+  const { index } = context;
+  if (event.type === "VolumeBound") {
+    const { node, driver, sizeBytes, tenant } = event;
+    return { node, driver, sizeBytes, tenant, used: false, wanted: "kept", index, ...unreplicated };
+  }
+  if (row === undefined) throw new Error(`${event.type} of volume ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "VolumeUsed":
+      return { ...row, used: true };
+    case "VolumeDeletionOrdered":
+      return { ...row, wanted: "deleted", index, promotion: null };
+    case "VolumeMoved":
+      return { ...row, node: event.node };
+    case "VolumeLocated": {
+      const [{ options: _before, ...rest }, { location, options }] = [row, event];
+      return { ...rest, location, ...(options !== undefined && { options }) };
+    }
+    case "VolumeGrown":
+      return { ...row, sizeBytes: event.sizeBytes };
+    case "VolumeAdopted":
+      return { ...row, workload: event.workload };
+    case "VolumeReadersChanged":
+      return { ...row, readers: event.readers };
+    case "VolumeDeleted":
+    case "VolumeReleased":
+      return undefined;
+    default:
+      return evolveHolders(row, event, context);
+  }
+}
+
+function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext): VolumeRow {
+  const [{ replica }, { index, at }] = [row, context];
+  switch (event.type) {
+    case "VolumeReplicaAssigned":
+      return {
+        ...row,
+        index,
+        fault: null,
+        replica: { node: event.node, incarnation: event.incarnation, copy: null, unpackFault: null },
+      };
+    case "VolumeReplicaDropped":
+      if (replica === null || row.wanted === "deleted") return { ...row, replica: null };
+      return {
+        ...row,
+        index,
+        replica: null,
+        fault: null,
+        superseded: event.unwanted,
+        leftovers: leftoversWith(row, replica.node, null),
+      };
+    case "VolumeCopied": {
+      const copy = { asOf: event.asOf, bytes: event.bytes, source: event.source };
+      return { ...row, fault: null, superseded: true, replica: replica && { ...replica, copy, unpackFault: null } };
+    }
+    case "VolumeCopyFailed":
+      return { ...row, fault: event.fault };
+    case "VolumePromotionOrdered":
+      return {
+        ...row,
+        index,
+        promotion: { epoch: { generation: event.generation, index }, from: row.node, at, lossMs: event.lossMs },
+      };
+    case "VolumePromoted":
+      return {
+        ...row,
+        ...unreplicated,
+        index,
+        node: replica?.node ?? row.node,
+        promoted: row.promotion,
+        leftovers: leftoversWith(row, row.node, null),
+      };
+    case "VolumePromotionAbandoned":
+      return { ...row, index, promotion: null, replica: replica && { ...replica, unpackFault: event.fault } };
+    case "VolumeLeftoversReported":
+      return { ...row, leftovers: leftoversWith(row, event.node, event.folders) };
+    case "VolumeRestored":
+      return { ...restoredOn(row, event.node), index, used: true, wanted: "kept" };
+    case "VolumeReclaimed":
+      return reclaimed(row, event, context);
+    default:
+      throw foreignEvent("volume", event);
+  }
+}
+
+/** The node that had the data sets it aside, as after a promotion. `promoted` stays, or its note of that one would be news. */
+const restoredOn = (row: VolumeRow, node: string): VolumeRow =>
+  row.node === node || isShared(row.driver) ? { ...row, node } : { ...row, node, leftovers: leftoversWith(row, row.node, null) };
+
+/** The other holder sets its data aside. */
+function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch }, { index, at }: EventContext): VolumeRow {
+  const from = holdersOf(row).find((holder) => holder !== node);
+  const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
+  return { ...row, ...unreplicated, index, node, leftovers, promoted: { epoch, from: from ?? node, at, lossMs: null } };
+}
+
+function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
+  const others = leftovers.filter((each) => each.node !== node);
+  return folders?.length === 0 ? others : [...others, { node, folders }].slice(-leftoversMax);
+}

@@ -1,0 +1,32 @@
+import type { NounView } from "../../kernel/view.ts";
+import { ReportVolume } from "./commands.ts";
+import type { Holders, VolumeOrder } from "./order.ts";
+import type { VolumeRow } from "./state.ts";
+import { storageOf } from "../../workloads/spec/storage.ts";
+
+export const volumeView: NounView<VolumeRow> = {
+  to: { index: "view" },
+  needs: ({ driver, location, replica }) =>
+    driver === "qcow2" || location !== undefined || (driver === "zfs" && replica !== null) ? 4 : 1,
+  render: (row, level): VolumeOrder => {
+    const { wanted, index, sizeBytes, used, replica, promoted, leftovers } = row;
+    const hasHolders = replica !== null || promoted !== null || leftovers.length > 0;
+    return {
+      wanted,
+      index,
+      ...storageOf(row),
+      sizeBytes,
+      used,
+      ...(hasHolders && { holders: { ...holdersOf(row), ...(level >= 4 && { reclaims: true }) } }),
+    };
+  },
+  receipt: ReportVolume.type,
+};
+
+const holdersOf = ({ node, replica, promotion, promoted, superseded }: VolumeRow): Holders => ({
+  primary: node,
+  replica: replica?.node ?? null,
+  superseded,
+  promoting: promotion !== null,
+  promoted: promoted?.epoch ?? null,
+});

@@ -1,0 +1,102 @@
+/** The rules of artifacts. */
+import { pinnedBy } from "../../metal/objects/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
+import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
+import { noArtifact } from "./find.ts";
+import { shortDigest, tagText } from "./names.ts";
+import { artifacts, expiryOf, installedBy, isInUse, tagsFor, usersOf } from "./state.ts";
+
+const artifactsMax = 10_000;
+const tagsMax = 100;
+const tenantTagsMax = 500;
+/** How long it counts that a quorum held the bytes. Members keep bytes without a row for much longer. */
+export const heldMs = 60_000;
+
+export const artifactRules = [
+  TagArtifact.decidedBy((world, { id, bytes, tag, by, heldAt }, { at }) => {
+    if (at - heldAt > heldMs) return reject("deadline", "the upload was not recorded in time", "run this again");
+    const refusal = tagRefusal(world, id, tag);
+    if (refusal !== null) return refusal;
+    const isKept = world.get(artifacts, id)?.row.tags.some((old) => !old.temporary && tagText(old) === tagText(tag)) === true;
+    // A file without a version of its own becomes the newest of its name again.
+    if (isKept && (tag.temporary || tag.version !== shortDigest(id))) return { events: [] };
+    return { events: [ArtifactTagged.of(id, { ...tag, uploaded: at, by, bytes })] };
+  }),
+  DeleteArtifact.decidedBy((world, { id, tag }, { actor }) => {
+    const shown = (tags: readonly Tag[]): readonly string[] => tagsFor(actor, { tags }).map(tagText);
+    const all = world.get(artifacts, id)?.row.tags ?? [];
+    const deleted = all.filter((one) => shown([one]).some((text) => text === (tag ?? text)));
+    if (deleted.length === 0) return noArtifact(tag ?? id);
+    const left = all.filter((one) => !deleted.includes(one));
+    const [user, ...more] = usersOf(world, id, actor);
+    if (shown(left).length === 0 && user !== undefined)
+      return reject(
+        "conflict",
+        `artifact ${tag ?? shortDigest(id)} is used by workload ${user}${more.length > 0 ? ` and ${more.length} more` : ""}`,
+        `run it with another artifact, or: aether workload remove ${user} --purge`,
+      );
+    const [pinning] =
+      left.some((one) => !one.temporary && tenantOf(one) === undefined) || tenantOf(actor) !== undefined
+        ? []
+        : pinnedBy(world, id);
+    if (pinning !== undefined)
+      return reject(
+        "conflict",
+        `artifact ${tag ?? shortDigest(id)} is the system of ${pinning}`,
+        "change that first: aether apply FILE",
+      );
+    const system = tenantOf(actor) === undefined && left.length === 0 ? installedBy(world, id) : undefined;
+    if (system !== undefined)
+      return reject(
+        "conflict",
+        `artifact ${tag ?? shortDigest(id)} is the system of ${system}`,
+        "give the profile another system first",
+      );
+    if (left.length === 0 && isInUse(world, id))
+      return reject(
+        "conflict",
+        `artifact ${tag ?? shortDigest(id)} is used outside of your tenant`,
+        "ask an operator of the cluster",
+      );
+    return { events: untagged(id, deleted), answer: { digest: id, deleted: shown(deleted), left: shown(left) } };
+  }),
+  ExpireArtifact.decidedBy((world, { id }, { at }) => {
+    const row = world.get(artifacts, id)?.row;
+    const isOver = row !== undefined && at >= (expiryOf(row) ?? Infinity) && !isInUse(world, id);
+    return { events: isOver ? untagged(id, row.tags) : [] };
+  }),
+];
+
+/** Why these bytes cannot have this tag, or null. An upload asks before it sends them. */
+export function tagRefusal(world: World, digest: string, tag: NewTag): Rejection | null {
+  const [owner] = world.by(artifacts, "tag", tagText(tag));
+  if (owner?.id === digest) return null;
+  if (owner !== undefined)
+    return reject(
+      "conflict",
+      `${tagText(tag)} exists with other content (${shortDigest(owner.id)}), and a version never changes`,
+      "choose another one with --version",
+    );
+  const [row, tenant] = [world.get(artifacts, digest)?.row, tenantOf(tag)];
+  if (tenant !== undefined) {
+    if (world.get("tenant", tenant) === undefined)
+      return reject("not_found", `there is no tenant ${tenant}`, "see: aether tenant list");
+    const held = world.by(artifacts, "tenant", tenant).flatMap((each) => each.row.tags.filter((one) => tenantOf(one) === tenant));
+    if (held.length >= tenantTagsMax)
+      return reject(
+        "conflict",
+        `a tenant has at most ${tenantTagsMax} versions of artifacts`,
+        "delete some; see: aether artifact list",
+      );
+  }
+  if (row === undefined ? world.count(artifacts) < artifactsMax : row.tags.length < tagsMax) return null;
+  const limit =
+    row === undefined ? `a cluster has at most ${artifactsMax} artifacts` : `the same content has at most ${tagsMax} versions`;
+  return reject("conflict", limit, "delete some; see: aether artifact list");
+}
+
+export const untagged = (id: string, tags: readonly Tag[]) =>
+  tags.map(({ name, version }) => ArtifactUntagged.of(id, { name, version }));

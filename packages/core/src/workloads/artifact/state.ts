@@ -1,0 +1,70 @@
+/** A file that the members hold outside the log (docs/internals/artifacts.md). */
+import type { EventContext, Identity } from "../../kernel/event.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import type { ArtifactEvent, Tag } from "./events.ts";
+import { shortDigest, tagText } from "./names.ts";
+
+export interface ArtifactRow {
+  readonly bytes: number;
+  /** At least one. */
+  readonly tags: readonly Tag[];
+  /** When it was last uploaded or restored. */
+  readonly touched: number;
+}
+
+const temporaryMs = 86_400_000;
+
+export const expiryOf = ({ tags, touched }: ArtifactRow): number | null =>
+  tags.every(({ temporary }) => temporary) ? touched + temporaryMs : null;
+
+export const artifacts: Table<ArtifactRow, "name" | "tag" | "short" | "tenant"> = {
+  name: "artifact",
+  indexes: {
+    name: ({ tags }) => [...new Set(tags.map(({ name }) => name))],
+    tag: ({ tags }) => tags.map(tagText),
+    tenant: ({ tags }) => [...new Set(tags.flatMap((tag) => tenantOf(tag) ?? []))],
+    short: (_row, id) => [shortDigest(id)],
+  },
+  due: expiryOf,
+};
+
+/** A tenant's people see only its tags, and those without the @TENANT. */
+export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undefined): readonly Tag[] {
+  const [tenant, tags] = [tenantOf(caller), row?.tags ?? []];
+  if (tenant === undefined) return tags;
+  return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
+}
+
+/** The workloads, services and queued deployments that name it, removed ones too. Their tables are given by name: their folders import this one. */
+export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
+  [
+    ...world
+      .by<{ readonly spec: WorkloadSpec }>("workload", "artifact", digest)
+      .map(({ id, row }) => [id, row.spec.tenant] as const),
+    ...world
+      .by<{ readonly tenant: string | null }>("app-service", "artifact", digest)
+      .map(({ id, row }) => [id, row.tenant] as const),
+    ...world
+      .by<{ readonly release: { readonly spec: WorkloadSpec } }>("deployment", "artifact", digest)
+      .map(({ id, row }) => [id, row.release.spec.tenant] as const),
+  ].flatMap(([id, tenant]) => (caller === undefined || sees(caller, tenant) ? id : []));
+
+/** A profile or a machine's plan that installs it, in words. */
+export const installedBy = (world: World, digest: string): string | undefined =>
+  ["profile", "machine"].flatMap((noun) => world.by(noun, "artifact", digest).map(({ id }) => `${noun} ${id}`))[0];
+
+export const isInUse = (world: World, digest: string): boolean =>
+  usersOf(world, digest).length > 0 || installedBy(world, digest) !== undefined;
+
+export function evolveArtifact(
+  row: ArtifactRow | undefined,
+  event: ArtifactEvent,
+  { at }: EventContext,
+): ArtifactRow | undefined {
+  const others = (row?.tags ?? []).filter((tag) => tagText(tag) !== tagText(event));
+  if (event.type === "ArtifactUntagged") return row === undefined || others.length === 0 ? undefined : { ...row, tags: others };
+  const { bytes, name, version, file, temporary, uploaded, by } = event;
+  return { bytes, tags: [...others, { name, version, file, temporary, uploaded, by }], touched: at };
+}

@@ -1,0 +1,71 @@
+/** A copy from or to a volume whose instance does not run. Its path is the one that the instance would see. */
+import { agents } from "../../cluster/agent/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { noWorkload } from "../scheduler/workload-rules.ts";
+import { visibleWorkload } from "../scheduler/visibility.ts";
+import { isolationRefusal } from "../tenant/policy.ts";
+import { restoreOf } from "../../storage/job/state.ts";
+import { volumes, writerOf } from "../../storage/volume/state.ts";
+import type { Template } from "../spec/spec.ts";
+import { volumeIdOf } from "../spec/storage.ts";
+import type { CopyRequest, VolumeAccess } from "./routes.ts";
+
+export interface AtRest {
+  readonly node: string;
+  readonly access: VolumeAccess;
+  /** Inside the volume. It has no "..". */
+  readonly path: string;
+}
+
+/** The request's `placement` is the name of an instance. */
+export function locateAtRest(
+  world: World,
+  caller: Pick<Identity, "name">,
+  name: string,
+  request: CopyRequest,
+): AtRest | Rejection {
+  const template = visibleWorkload(world, caller, name)?.row.spec.template;
+  if (template === undefined || !request.placement.startsWith(`${name}.`)) return noWorkload(name);
+  const refusal = isolationRefusal(world, caller, template);
+  if (refusal !== null) return refusal;
+  const { kind, user } = template;
+  if (kind === "vm") return reject("conflict", "only a machine that runs can read its disks", `aether workload start ${name}`);
+  const found = entryAt(template, request.path);
+  if (found === undefined) {
+    const paths = template.volumes.map(({ path }) => path).join(", ") || "it has none";
+    return reject("not_found", `it is not running, so only its volumes can be reached: ${paths}`, "give a path in one of them");
+  }
+  const id = volumeIdOf(name, request.placement.slice(name.length + 1), found.entry);
+  const volume = world.get(volumes, id);
+  if (volume?.row.wanted !== "kept") return reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+  if (writerOf(volume) !== name)
+    return reject("conflict", `the volume ${id} belongs to ${writerOf(volume)}`, "copy through that workload");
+  // What lies at its place may be what another tenant's volume has left.
+  if (volume.row.tenant !== null && !volume.row.used)
+    return reject("conflict", `the volume ${id} has no data yet`, `see: aether workload show ${name}`);
+  const writes = request.t === "upload";
+  if (writes && found.entry.readOnly === true)
+    return reject("conflict", `the volume ${id} is read-only`, "change its access first");
+  const { node, promotion } = volume.row;
+  if (promotion !== null || restoreOf(world, id.slice(0, id.lastIndexOf("."))) !== undefined)
+    return reject("conflict", `the volume ${id} is being restored or promoted`, `try again later; see: aether volume show ${id}`);
+  if ((world.get(agents, node)?.row.report?.state.level ?? 6) < 6)
+    return reject("feature_level", `a copy at rest needs release 0.6.0, and the agent of ${node} is older`, "upgrade that agent");
+  return { node, path: found.path, access: { id, writes, kind, ...(user !== undefined && { user }) } };
+}
+
+/** The innermost volume, as a container's may nest. */
+function entryAt({ volumes: entries }: Template, written: string) {
+  const parts: string[] = [];
+  for (const part of written.split("/")) {
+    if (part === ".." && parts.pop() === undefined) return undefined;
+    if (!["", ".", ".."].includes(part)) parts.push(part);
+  }
+  const path = `${written.startsWith("/") ? "/" : ""}${parts.join("/")}`;
+  const [entry] = entries
+    .filter((each) => `${path}/`.startsWith(`${each.path}/`))
+    .toSorted((a, b) => b.path.length - a.path.length);
+  return entry && { entry, path: `.${path.slice(entry.path.length)}${written.endsWith("/") ? "/" : ""}` };
+}

@@ -1,0 +1,78 @@
+/** The websockets of docs/internals/streams.md, and their first frames. */
+import * as Schema from "effect/Schema";
+import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+
+const placement = text(200);
+/** The member may go by its own rows if it has no leader. */
+const stale = Schema.optional(Schema.Boolean);
+const Word = matching(/^[^\0]*$/, "text without NUL");
+const Cells = between(1, 65_535);
+
+export const LogsRequest = Schema.Struct({
+  t: Schema.Literal("logs"),
+  placement,
+  lines: Schema.optional(Index),
+  from: Schema.optional(Schema.Struct({ file: text(100), offset: Index })),
+  follow: Schema.Boolean,
+  stale,
+});
+export type LogsRequest = typeof LogsRequest.Type;
+
+const Exec = Schema.Struct({
+  t: Schema.Literal("exec"),
+  placement,
+  command: listOf(Word, 10_000),
+  stale,
+  terminal: Schema.optionalKey(
+    Schema.Struct({ name: matching(/^[\w.+-]{1,64}$/, "a value of TERM"), columns: Cells, rows: Cells }),
+  ),
+});
+
+/** With `atRest`, `placement` names an instance, and the path lies in one of its volumes. Feature level 6. */
+const copy = { placement, path: Word, stale, atRest: Schema.optionalKey(Schema.Literal(true)) };
+
+export const AccessRequest = Schema.Union([
+  Exec,
+  Schema.Struct({ t: Schema.Literal("download"), ...copy }),
+  Schema.Struct({ t: Schema.Literal("upload"), ...copy, name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name") }),
+]);
+export type AccessRequest = typeof AccessRequest.Type;
+
+export type CopyRequest = Exclude<AccessRequest, { t: "exec" }>;
+
+/** `kind` and `user` are those of the volume's workload. */
+export interface VolumeAccess {
+  readonly id: string;
+  readonly writes: boolean;
+  readonly kind: "process" | "container";
+  readonly user?: string;
+}
+
+/** What a member sends the agent. With `graceMs`, a command whose client is gone gets the end of its input, and so long before it is killed. */
+export type StreamOrder = LogsRequest | (typeof Exec.Type & { readonly graceMs?: number; readonly volume?: VolumeAccess });
+
+const websocket = { method: "GET", raw: "websocket", params: { name: Schema.String } } as const;
+
+export const accessRoutes = routeGroup("access", "Streams to the instances of workloads.", {
+  logs: route({
+    ...websocket,
+    path: "/v1/workloads/{name}/logs",
+    roles: readers,
+    tenants: "own",
+    summary: "The output of an instance",
+  }),
+  exec: route({
+    ...websocket,
+    path: "/v1/workloads/{name}/exec",
+    roles: ["operator"],
+    tenants: "own",
+    summary: "A command, shell or copy in an instance",
+  }),
+  relay: route({
+    ...websocket,
+    path: "/v1/peer/streams/{name}",
+    roles: ["member"],
+    summary: "A stream to an agent of this member",
+  }),
+});

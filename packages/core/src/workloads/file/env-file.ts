@@ -1,0 +1,135 @@
+/** `.env` files, by the rules of Compose: https://docs.docker.com/reference/compose-file/services/#env_file-format */
+import type { ReferenceSources } from "../../config/references.ts";
+import { referenceForm } from "../spec/references.ts";
+
+export interface EnvFileFault {
+  readonly line: number;
+  readonly message: string;
+  readonly hint: string;
+}
+
+/** While values are put together, it stands for the `${` of a workload file's reference. No variable can hold it. */
+const referenceMark = "\0";
+const valueCharsMax = 32_768;
+const nestingMax = 16;
+
+const blank = /(?:\s|#[^\n]*)*/y;
+const assignment = /(?:export[^\S\n]+)?([A-Za-z_]\w*)[^\S\n]*(?:([=:])[^\S\n]*|(?=\n|$))/y;
+const quotedValue = /"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'/sy;
+const restOfLine = /[^\n]*/y;
+const reference = new RegExp(String.raw`\$\{((?:env|secrets):(?![-=+?])[^{}\n]{1,600}|${referenceForm})\}`, "y");
+const variable = /\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:\}|(:?)([-+?])))/y;
+const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\", $: "$$" };
+
+function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
+  pattern.lastIndex = at;
+  return pattern.exec(text);
+}
+
+class Malformed extends Error {
+  readonly hint: string;
+
+  constructor(message: string, hint: string) {
+    super(message);
+    this.hint = hint;
+  }
+}
+
+/** Reads one file after another. A later value wins, and may use the earlier ones. No fault quotes a value. */
+export class EnvFiles {
+  readonly warnings = new Set<string>();
+  readonly #values = new Map<string, string>();
+  readonly #env: ReferenceSources["env"];
+
+  constructor(env: ReferenceSources["env"]) {
+    this.#env = env;
+  }
+
+  /** As `[environment]` would have them: with references, and `$${` for a plain `${`. */
+  get variables(): Readonly<Record<string, string>> {
+    const written = (value: string): string => value.split("${").join("$${").replaceAll(referenceMark, "${");
+    return Object.fromEntries([...this.#values].map(([name, value]) => [name, written(value)]));
+  }
+
+  /** `text` has LF line ends. Returns the first fault. */
+  read(text: string): EnvFileFault | undefined {
+    const lineAt = (at: number): number => text.slice(0, at).split("\n").length;
+    if (text.includes("\0"))
+      return { line: lineAt(text.indexOf("\0")), message: "it has a NUL character", hint: "save it as UTF-8" };
+    for (let at = 0; ;) {
+      at += matchAt(blank, text, at)?.[0].length ?? 0;
+      if (at >= text.length) return undefined;
+      try {
+        at = this.#readAssignment(text, at);
+      } catch (error) {
+        if (!(error instanceof Malformed)) throw error;
+        return { line: lineAt(at), message: error.message, hint: error.hint };
+      }
+    }
+  }
+
+  /** Returns where it ends. */
+  #readAssignment(text: string, start: number): number {
+    const [head, name, sign] = matchAt(assignment, text, start) ?? [];
+    if (head === undefined || name === undefined)
+      throw new Malformed("this is no NAME=VALUE", "write a name of letters, digits and _, or begin a comment with #");
+    const at = start + head.length;
+    const [quoted = "", double, single] = matchAt(quotedValue, text, at) ?? [];
+    const rest = matchAt(restOfLine, text, at + quoted.length)?.[0] ?? "";
+    if (quoted === "" && /^["']/.test(rest)) throw new Malformed(`the quote of ${name} does not end`, "close it");
+    if (quoted !== "" && !/^\s*(?:#|$)/.test(rest))
+      throw new Malformed(`text follows the closing quote of ${name}`, "write \\ before a quote inside the value");
+    const unescaped = double?.replaceAll(/\\(.)/gs, (piece, char: string) => escapes[char] ?? piece);
+    const value =
+      sign === undefined
+        ? this.#inherited(name)
+        : (single?.replaceAll("\\'", "'") ?? this.#expand(unescaped ?? (rest.split(" #")[0] ?? "").trimEnd(), name));
+    if (value !== undefined) this.#values.set(name, value);
+    return at + quoted.length + rest.length;
+  }
+
+  #inherited(name: string): string | undefined {
+    return Object.hasOwn(this.#env, name) ? this.#env[name] : undefined;
+  }
+
+  /** `$NAME`, `${NAME}`, and the forms with `-`, `+` and `?`, which may nest. `$$` is a plain `$`. */
+  #expand(text: string, owner: string, depth = 0): string {
+    const literally = "put the value in single quotes, or write $$ for a plain $";
+    let done = "";
+    for (let at = 0; at < text.length;) {
+      const [[kept, inner] = [], [head, bare, braced, colon, operator] = []] = [reference, variable].map(
+        (pattern) => matchAt(pattern, text, at) ?? [],
+      );
+      if (kept !== undefined) [done, at] = [`${done}${referenceMark}${inner}}`, at + kept.length];
+      else if (head === undefined && !text.startsWith("${", at))
+        [done, at] = [done + text.charAt(at), at + (text.startsWith("$$", at) ? 2 : 1)];
+      else {
+        const from = at + (head?.length ?? 0);
+        const end = operator === undefined ? from : closingBrace(text, from);
+        if (head === undefined || end < 0 || depth > nestingMax) throw new Malformed(`${owner} has a malformed \${…}`, literally);
+        const name = bare ?? braced ?? "";
+        const value = this.#inherited(name) ?? this.#values.get(name);
+        const isSet = value !== undefined && (colon !== ":" || value !== "");
+        // The variable is not named: it may be the rest of a password with a $.
+        if (!isSet && operator === undefined)
+          this.warnings.add(`${owner} uses a variable that is not set, which counts as empty; set it, ${literally}`);
+        if (!isSet && operator === "?")
+          throw new Malformed(`${owner} needs the variable ${name}`, text.slice(from, end) || "set it");
+        const usesWord = operator === (isSet ? "+" : "-");
+        done += usesWord ? this.#expand(text.slice(from, end), owner, depth + 1) : (value ?? "");
+        at = operator === undefined ? end : end + 1;
+      }
+      if (done.length > valueCharsMax)
+        throw new Malformed(`${owner} has more than ${valueCharsMax} characters`, "pass it as a file");
+    }
+    return done;
+  }
+}
+
+function closingBrace(text: string, from: number): number {
+  for (let [at, open] = [from, 1]; at < text.length; at++) {
+    open += text[at] === "{" ? 1 : text[at] === "}" ? -1 : 0;
+    if (open === 0) return at;
+  }
+  return -1;
+}

@@ -1,0 +1,42 @@
+/** References in a workload file. Any `${…}` that is no reference is a shell's or a script's, and stays. */
+import { replaceReferences, type ReferenceFault, type ReferenceSources } from "../../config/references.ts";
+import { escapeInCommand, referenceForm } from "../spec/references.ts";
+
+/** An escape, or what looks like a reference. `${env:-dev}` is a shell's default. */
+const pieces = new RegExp(String.raw`(\$\$\{|\$\{(?:env|secrets?):(?![-=+?])[^{}\n]{0,600}\}?|\$\{${referenceForm}\})`);
+const candidate = new RegExp(String.raw`^\$\{(${referenceForm})\}$`);
+
+/**
+ * Fills in `${env:…}`. With `keepsSecrets` the node reads the result again, so every plain `${` in it is escaped.
+ * `candidates` have the form of a reference to the instance. Those in `references` are left for the node, and the others are plain text.
+ */
+export function interpolate(
+  written: string,
+  env: ReferenceSources["env"],
+  keepsSecrets: boolean,
+  references?: ReadonlySet<string>,
+) {
+  const [faults, candidates]: [ReferenceFault[], string[]] = [[], []];
+  const escaped = (text: string): string =>
+    keepsSecrets ? text.split("${").join("$${") : references === undefined ? text : escapeInCommand(text);
+  let [done, plain] = ["", ""];
+  for (const [at, piece] of written.split(pieces).entries()) {
+    const inner = at % 2 === 0 ? undefined : candidate.exec(piece)?.[1];
+    const what = inner === undefined ? "secret" : "reference";
+    if (inner !== undefined) candidates.push(inner);
+    if (at % 2 === 0 || (inner !== undefined && references?.has(inner) !== true)) plain += piece;
+    else if (inner === undefined && !piece.startsWith("${secrets:")) {
+      const replaced = replaceReferences(piece, { env, readSecret: () => undefined });
+      faults.push(...replaced.faults);
+      plain += replaced.text;
+    } else if (inner === undefined && !keepsSecrets) {
+      faults.push({
+        message: "a secret here would be shown to others",
+        expected: "secrets only in environment, files and user data",
+      });
+    } else if (plain.endsWith("$")) {
+      faults.push({ message: `a $ before a ${what} would escape it`, expected: `the $ as part of the ${what}` });
+    } else [done, plain] = [done + escaped(plain) + piece, ""];
+  }
+  return { text: done + escaped(plain), faults, candidates };
+}

@@ -1,0 +1,177 @@
+/** Reads a workload file (docs/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
+import type { ConfigError } from "../../config/cluster-file.ts";
+import { KeyTooLarge, scanPositions, type Path } from "../../config/positions.ts";
+import { parseTomlText } from "../../config/toml-text.ts";
+import { splitZone } from "../spec/cron.ts";
+import { resolves } from "../spec/references.ts";
+import { specFaults } from "../spec/rules.ts";
+import { misspelling } from "./misspelt-reference.ts";
+import { Reader, type Surroundings } from "./reader.ts";
+import type { WorkloadFile } from "./schema.ts";
+import { slippedKeyWarnings } from "./slipped-keys.ts";
+import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
+import { isName } from "./values.ts";
+
+/** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
+export interface Source {
+  readonly key: keyof Pinned;
+  readonly from: "file" | "artifact" | "registry";
+  readonly text: string;
+}
+
+export interface ParsedWorkload {
+  readonly name: string;
+  readonly file: WorkloadFile;
+  readonly sources: readonly Source[];
+  /** What is valid, and probably not meant. */
+  readonly warnings?: readonly string[];
+}
+type Parsed = { readonly ok: ParsedWorkload } | { readonly errors: readonly ConfigError[] };
+
+const errorsMax = 100;
+
+/** `defaultName` counts when the file names none. An error's `expected` is its remedy. */
+export function parseWorkloadFile(text: string, around: Surroundings, defaultName = ""): Parsed {
+  const parsed = parseTomlText(text);
+  if ("fault" in parsed) {
+    const expected = parsed.fault.expected.startsWith("TOML") ? 'TOML, for example: name = "web"' : parsed.fault.expected;
+    return { errors: [{ ...parsed.fault, key: "", expected: `expected: ${expected}` }] };
+  }
+  try {
+    const positions = scanPositions(parsed.text);
+    const { workload, faults } = readWorkloadTree(parsed.tree, around, defaultName);
+    if (faults.length === 0) return { ok: workload };
+    const errors = faults.map(({ path, message, hint }) => ({
+      ...positions.of(path),
+      key: path.join("."),
+      message,
+      expected: hint,
+    }));
+    return { errors: errors.toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, errorsMax) };
+  } catch (error) {
+    if (!(error instanceof KeyTooLarge)) throw error;
+    return { errors: [{ ...error.position, key: "", message: error.message, expected: "shorten it" }] };
+  }
+}
+
+/** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
+export function readWorkloadTree(tree: Record<string, unknown>, around: Surroundings, defaultName: string) {
+  const { reader, file } = readWithReferences(tree, around);
+  const warnings = [...reader.notes, ...slippedKeyWarnings(file)];
+  if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
+    warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
+  const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around), warnings };
+  checkFile(workload, around, reader);
+  checkSpec(workload, reader);
+  return { workload, faults: reader.faults };
+}
+
+/** What is a reference depends on the file's ports, volumes and `uses`. A file without any gives the spec that it always gave. */
+function readWithReferences(tree: Record<string, unknown>, around: Surroundings) {
+  const plain = new Reader(around);
+  const plainFile = plain.read(tree);
+  if (plain.candidates.length === 0) return { reader: plain, file: plainFile };
+  const { template } = toSpec(plainFile, {});
+  const references = new Set(plain.candidates.flatMap(({ inner }) => (resolves(template, inner) ? inner : [])));
+  const reader = references.size === 0 ? plain : new Reader(around, references);
+  const file = reader === plain ? plainFile : reader.read(tree);
+  for (const { path, inner } of plain.candidates) {
+    const fault = references.has(inner) ? undefined : misspelling(template, inner, references.size > 0);
+    if (fault?.isDoubtful === false) reader.fault(path, fault.message, fault.hint);
+    else if (fault !== undefined) reader.notes.push(`${fault.message}, and stays as text; ${fault.hint}`);
+  }
+  return { reader, file };
+}
+
+function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Source[] {
+  return (["artifact", "image", "kernel", "initrd"] as const).flatMap((key): Source[] => {
+    const text = file[key];
+    if (text === undefined) return [];
+    if (/^[./~]/.test(text) || isFile(text)) return [{ key, text, from: "file" }];
+    if (!text.includes("/")) return [{ key, text, from: "artifact" }];
+    const isTag = key === "image" && kindOf(file) !== "vm" && !/\.(?:tar|tgz|gz)$/.test(text);
+    return [{ key, text, from: isTag ? "registry" : "file" }];
+  });
+}
+
+/** What the stored spec no longer shows. */
+function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings, reader: Reader): void {
+  const lacks = (value: unknown, ...path: Path): boolean => value === undefined && !reader.isBroken(path);
+  if (lacks(file.name, "name") && !isName(name)) reader.fault(["name"], "name is missing", 'for example: name = "web"');
+  if (file.type === "daemon" && file.replicas !== undefined)
+    reader.fault(["replicas"], "a daemon has one instance on each matching node", "leave replicas out");
+  if (file.time_zone !== undefined && lacks(file.schedule, "schedule"))
+    reader.fault(["time_zone"], "there is no schedule", "for the program's own time zone, set TZ in [environment]");
+  const [zone] = splitZone(file.schedule ?? "");
+  if (zone !== undefined && file.time_zone !== undefined && zone !== file.time_zone)
+    reader.fault(["time_zone"], `the schedule names the time zone ${zone}`, "write only one of the two");
+  if (kindOf(file) === "container" && lacks(file.kind, "kind") && /\.(?:qcow2|img|raw|ext4)$/i.test(file.image ?? ""))
+    reader.fault(["image"], "this looks like a machine's disk", 'add kind = "vm"');
+  for (const [at, { content, source }] of (file.files ?? []).entries()) {
+    if (lacks(content, "files", at, "content") && lacks(source, "files", at, "source"))
+      reader.fault(["files", at, "content"], "the file has no content", 'write content = "TEXT", or source = "./FILE"');
+  }
+  for (const { key, from, text } of sources) {
+    if (from !== "file" || around.isFile(text)) continue;
+    if (around.isFolder?.(text) !== true)
+      reader.fault([key], `there is no file ${text}`, "write its path relative to the workload file");
+    else if (key !== "artifact")
+      reader.fault([key], `${text} is a folder`, `name one file; a process takes a folder as its artifact`);
+    else if (file.unpack === false) reader.fault(["unpack"], "a folder is always unpacked", "leave unpack out");
+    else if (lacks(file.command, "command"))
+      reader.fault(
+        [key],
+        `${text} is a folder, and no command says what in it to run`,
+        'for example: command = ["python3", "app.py"]',
+      );
+  }
+  for (const [key, words = []] of Object.entries({
+    command: file.command,
+    "init.command": file.init?.command,
+    "health.command": file.health?.command,
+    "readiness.command": file.readiness?.command,
+  })) {
+    const word = words.find((each, at) => needsShell.test(each) && !/^-\w*[ce]$/.test(words[at - 1] ?? ""));
+    if (word !== undefined)
+      reader.fault(
+        key.split("."),
+        `no shell expands ${word} in a list`,
+        'write ${ports:NAME}, or the command as one text, such as "exec server --port $PORT"',
+      );
+  }
+}
+
+/** An argument such as "--port=$PORT", as opposed to a script. */
+const needsShell = /^[\w=:/.-]{0,200}\$[{(]?(?:PORT\b|AETHER_)\S*$/;
+
+/** The leader's rules, on a spec with stand-ins for the digests. */
+function checkSpec({ file, sources }: ParsedWorkload, reader: Reader): void {
+  const pinned = Object.fromEntries(sources.map(({ key }) => [key, { digest: `sha256:${"0".repeat(64)}`, name: `the ${key}` }]));
+  const isLost = (key: keyof WorkloadFile): boolean => file[key] === undefined && reader.isBroken([key]);
+  const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);
+  const isCheckInDoubt = isLost("ports") || ["health", "readiness"].some((kind) => reader.isBroken([kind, "command"]));
+  for (const { path, message, hint } of specFaults(toSpec(file, pinned))) {
+    const place = placeOf(path, file);
+    const follows =
+      (isKindInDoubt && /\ba (?:process|container|vm)\b/.test(message)) || (place.at(-1) === "port" && isCheckInDoubt);
+    if (!follows && !reader.isBroken(place)) reader.faults.push({ path: place, message, hint });
+  }
+}
+
+/** Fields of the stored spec that the file calls otherwise. */
+const keysOfFields: Readonly<Record<string, Path>> = {
+  "schedule.timeZone": ["time_zone"],
+  timeoutMs: ["timeout"],
+  onSecretChange: ["on_secret_change"],
+  "stop.graceMs": ["stop", "grace"],
+  "restart.delayMaxMs": ["restart", "max_delay"],
+  "resources.cpuMillis": ["cpu"],
+  "vm.kernel": ["kernel"],
+  "vm.kernelArgs": ["kernel_args"],
+  "vm.userData": ["cloud_init", "user_data"],
+};
+
+function placeOf(field: Path, file: WorkloadFile): Path {
+  const path = field[0] === "template" ? field.slice(1) : field;
+  return keysOfFields[path.join(".")] ?? (path[0] === "vm" ? [machineKeyIn(file) ?? "kind"] : path);
+}

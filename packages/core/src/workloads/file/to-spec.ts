@@ -1,0 +1,155 @@
+/** From a decoded file to the stored spec: this is where defaults are filled in. */
+import { unpacksByDefault } from "../spec/archives.ts";
+import { scheduleOf } from "../spec/cron.ts";
+import { isPortable } from "../spec/lease.ts";
+import type { Template, WorkloadSpec } from "../spec/spec.ts";
+import { backupPolicyOf } from "./backup-section.ts";
+import { machineKeys, type WorkloadFile } from "./schema.ts";
+
+type Artifact = NonNullable<Template["artifact"]>;
+
+/** What the file's paths, names and tags stand for. */
+export interface Pinned {
+  readonly artifact?: Artifact;
+  readonly image?: NonNullable<Template["image"]>;
+  readonly kernel?: Artifact;
+  readonly initrd?: Artifact;
+}
+
+const MiB = 2 ** 20;
+const ofPrograms = { cpuMillis: 500, memoryBytes: 256 * MiB, startMs: 30_000, stopMs: 10_000 };
+const defaults = {
+  process: ofPrograms,
+  container: ofPrograms,
+  vm: { cpuMillis: 1_000, memoryBytes: 512 * MiB, startMs: 300_000, stopMs: 30_000 },
+};
+
+export const machineKeyIn = (file: WorkloadFile): string | undefined =>
+  [...Object.keys(machineKeys), "cloud_init"].find((key) => key in file);
+export const kindOf = (file: WorkloadFile): Template["kind"] =>
+  file.kind ?? (machineKeyIn(file) === undefined ? (file.image === undefined ? "process" : "container") : "vm");
+
+export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
+  const { schedule: cron, spread_strict: strict = false, constraints = {} } = file;
+  const type = file.type ?? (cron === undefined ? "service" : "job");
+  // The key failure_domain stands for the label failure-domain, and so does this value.
+  const by = file.spread?.replace(/^failure_domain$/, "failure-domain") ?? (strict ? "node" : undefined);
+  const template = templateOf(file, pinned, type === "job");
+  return {
+    type,
+    replicas: file.replicas ?? 1,
+    ...(cron !== undefined && { schedule: scheduleOf(cron, file.time_zone) }),
+    labels: file.labels ?? {},
+    ...given({ tenant: file.tenant }),
+    priority: file.priority ?? 50,
+    constraints: {
+      pool: file.pool ?? "default",
+      classes: constraints.classes ?? [],
+      nodes: constraints.nodes ?? [],
+      labels: { ...constraints.labels, ...given({ "failure-domain": file.failure_domain }) },
+      notLabels: constraints.not_labels ?? {},
+    },
+    ...(by !== undefined && { spread: { by, strict } }),
+    maxUnavailable: file.max_unavailable ?? 1,
+    ...given({ onSecretChange: file.on_secret_change }),
+    template: (file.unpack ?? unpacksByDefault(template)) ? { ...template, unpack: true } : template,
+    ...(file.backup && { backup: backupPolicyOf(file.backup) }),
+  };
+}
+
+/** A required key is missing only from a file with errors, whose other keys are still checked. */
+function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Template {
+  const { restart = {}, stop = {}, stay = false, files = [], mounts = [] } = file;
+  const volumes = (file.volumes ?? []).map(volumeOf);
+  const singleton = file.singleton ?? volumes.some(isPortable);
+  const kind = kindOf(file);
+  const usual = defaults[kind];
+  const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to, service }) => ({
+    name,
+    protocol,
+    ...given({ host, to, service }),
+  }));
+  return {
+    kind,
+    command: file.command ?? [],
+    ...(file.init && { init: { command: [], ...file.init } }),
+    ...given({ references: file.references }),
+    ...given({ artifact: pinned.artifact, image: pinned.image }),
+    resources: {
+      cpuMillis: file.cpu ?? usual.cpuMillis,
+      memoryBytes: file.memory ?? usual.memoryBytes,
+      diskBytes: file.disk ?? 0,
+    },
+    ports,
+    environment: file.environment ?? {},
+    files: files.map(({ path = "", content = "", mode = 0o644 }) => ({ path, content, mode })),
+    volumes,
+    mounts: mounts.map(({ source = "", path = "", read_only: readOnly = false }) => ({ source, path, readOnly })),
+    ...(file.health && { health: checkOf(file.health, ports, usual.startMs) }),
+    ...(file.readiness && { readiness: checkOf(file.readiness, ports, usual.startMs) }),
+    restart: {
+      when: restart.when ?? (isJob ? (restart.attempts === undefined ? "never" : "on-failure") : "always"),
+      attempts: restart.attempts ?? (isJob ? 3 : null),
+      delayMs: restart.delay ?? 1_000,
+      delayMaxMs: restart.max_delay ?? Math.max(60_000, restart.delay ?? 0),
+    },
+    stop: {
+      signal: stop.signal ?? "SIGTERM",
+      graceMs: stop.grace ?? (singleton && !stay && file.when_cut_off !== "run" ? 8_000 : usual.stopMs),
+    },
+    ...given({ timeoutMs: file.timeout }),
+    singleton,
+    ...(stay && { stay }),
+    ...given({ whenCutOff: file.when_cut_off }),
+    ...((file.uses ?? []).length > 0 && { uses: [...new Set(file.uses)] }),
+    ...(file.dns === false && { dns: false }),
+    ...(file.user !== undefined && { user: file.user }),
+    ...((kind === "vm" || machineKeyIn(file) !== undefined) && { vm: machineOf(file, pinned) }),
+  };
+}
+
+function checkOf(
+  health: NonNullable<WorkloadFile["health"]>,
+  ports: Template["ports"],
+  graceMs: number,
+): NonNullable<Template["health"]> {
+  const { command, path, port, headers } = health;
+  const type = health.type ?? (command === undefined ? ((path ?? headers) === undefined ? "tcp" : "http") : "exec");
+  const first = type === "exec" ? undefined : ports.find(({ protocol }) => protocol !== "udp");
+  return {
+    type,
+    ...given({ command, port: port ?? first?.name, path: path ?? (type === "http" ? "/" : undefined), headers }),
+    intervalMs: health.interval ?? 10_000,
+    timeoutMs: health.timeout ?? 5_000,
+    graceMs: health.grace ?? graceMs,
+    failures: health.failures ?? 3,
+  };
+}
+
+const machineOf = (file: WorkloadFile, { kernel, initrd }: Pinned): NonNullable<Template["vm"]> => ({
+  engine: file.engine ?? "qemu",
+  machine: file.machine ?? "q35",
+  balloon: file.balloon ?? false,
+  ...given({ kernel, initrd, kernelArgs: file.kernel_args }),
+  ...given({ userData: file.cloud_init?.user_data, networkConfig: file.cloud_init?.network_config }),
+});
+
+/** Without the keys that are undefined. */
+const given = <T extends object>(fields: T) =>
+  Object.fromEntries(Object.entries(fields).filter(([, field]) => field !== undefined)) as { [K in keyof T]?: NonNullable<T[K]> };
+
+function volumeOf(entry: NonNullable<WorkloadFile["volumes"]>[number]): Template["volumes"][number] {
+  const { name = "", path = "", size = 0, driver = "folder" } = entry;
+  const asked = given({ everyMs: entry.replicate_every, maxLossMs: entry.max_loss, maxPauseMs: entry.max_pause });
+  const replication = { everyMs: 300_000, maxPauseMs: 5_000, ...asked };
+  const { location, options, from, owner, mode, access } = entry;
+  return {
+    name,
+    path,
+    sizeBytes: size,
+    driver,
+    ...(Object.keys(asked).length > 0 && { replication }),
+    ...given({ location, options, from, owner, mode }),
+    ...(access === "read-only" && { readOnly: true }),
+  };
+}

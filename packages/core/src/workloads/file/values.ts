@@ -1,0 +1,108 @@
+/** The kinds of value in a workload file: how each is decoded, and its rule in words. */
+import * as Schema from "effect/Schema";
+import * as SchemaGetter from "effect/SchemaGetter";
+import { GroupName, Labels } from "../../kernel/labels.ts";
+import { durationText } from "../../config/backup-settings.ts";
+import { between, listOf, matching, text } from "../../kernel/fields.ts";
+import { parseBytes, parseCpuMillis, sizeNote, sizeRemedy } from "../../kernel/text/parse-amount.ts";
+import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
+import { splitZone } from "../spec/cron.ts";
+import { Name, User } from "../spec/spec.ts";
+
+export interface Value<A> {
+  readonly schema: Schema.Codec<A, unknown>;
+  readonly rule: string;
+  /** For a value that is refused: a better hint than the key's example. */
+  readonly remedy?: (written: unknown) => string | undefined;
+  /** For a value that is taken: why it may surprise. It completes `KEY = VALUE …`. */
+  readonly note?: (written: unknown) => string | undefined;
+  /** It may refer to the instance, as by `${ports:…}`. */
+  readonly refers?: true;
+}
+
+export const value = <A>(schema: Schema.Codec<A, unknown>, rule: string): Value<A> => ({ schema, rule });
+
+/** Files are only read. */
+const converted = <A, B>(from: Schema.Codec<A, unknown>, to: Schema.Codec<B>, convert: (written: A) => B) =>
+  from.pipe(Schema.decodeTo(to, { decode: SchemaGetter.transform(convert), encode: SchemaGetter.forbidden(() => "read only") }));
+
+export const oneOf = <const L extends readonly string[]>(schema: Schema.Literals<L>): Value<L[number]> =>
+  value(schema, `one of ${schema.literals.join(", ")}`);
+export const whole = (min: number, max: number) => value(between(min, max), `a whole number from ${min} to ${max}`);
+export const textOf = (charsMax: number) => value(text(charsMax), `text of at most ${charsMax} characters`);
+export const names = (item: Schema.Codec<string>, max: number) => value(listOf(item, max), `a list of at most ${max} names`);
+
+export const truth = value(Schema.Boolean, "true or false");
+export const name = value(Name, "1 to 40 lower-case letters, digits and inner hyphens, a letter first");
+export const isName = Schema.is(Name);
+export const user = value(User, "a text: USER or USER:GROUP, by name or number");
+export const group = value(GroupName, "1 to 63 letters, digits and inner . _ -");
+export const labels = value(Labels, "a table of at most 64 texts, with lower-case keys");
+export const location = value(matching(/^\P{Cc}{1,1024}$/u, "one line"), "one line of text");
+
+/** "./data/" is "data". */
+export const path = value(
+  converted(text(1_024), Schema.String, (written) => written.replace(/^\.\/(?=[^/])|(?<=.)\/$/g, "")),
+  "a path",
+);
+
+export const cores = value(
+  converted(Schema.Union([Schema.Number, Schema.String]), between(10, 10_000_000), (written) =>
+    Math.round(parseCpuMillis(String(written))),
+  ),
+  "a number from 0.01 to 10000",
+);
+
+export const size = (leastMiB: number): Value<number> => ({
+  schema: converted(Schema.String, between(leastMiB * 2 ** 20, 2 ** 50), (written) => Math.round(parseBytes(written))),
+  rule: `a size with its unit${leastMiB === 0 ? "" : `, at least ${leastMiB}MiB`}`,
+  remedy: sizeRemedy,
+  note: sizeNote,
+});
+
+export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => ({
+  schema: converted(Schema.String, between(minMs, maxMs), parseDurationMs),
+  rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to ${durationText(maxMs)}`,
+  remedy: durationRemedy,
+});
+
+/** The rules of the spec check it. */
+export const schedule: Value<string> = {
+  ...textOf(200),
+  rule: "a schedule of at most 200 characters",
+  note: (written) =>
+    /^(?:\S+\s+){5}\*$/.test(splitZone(String(written))[1].trim())
+      ? "has six fields, so the first is seconds. In Nomad the last would be the year: for that meaning, leave it out"
+      : undefined,
+};
+
+/** Only as text: the numbers 400 and 0o620 cannot be told apart. */
+export const mode = value(
+  converted(matching(/^0?[0-7]{3}$/, "octal"), Schema.Number, (written) => Number.parseInt(written, 8)),
+  "three octal digits in quotes",
+);
+
+const Words = listOf(text(16_384), 256);
+export const referring = <A>(plain: Value<A>): Value<A> => ({ ...plain, refers: true });
+
+export const command = referring(
+  value(
+    Schema.Union([Words, converted(matching(/\S/, "a command"), Words, (script) => ["/bin/sh", "-c", script])]),
+    "a list of at most 256 texts, or one text, each of at most 16384 characters",
+  ),
+);
+
+export const locations = value(
+  Schema.Union([listOf(location.schema, 16), converted(location.schema, listOf(Schema.String, 1), (one) => [one])]),
+  "a path, or a list of at most 16",
+);
+
+export const headers = value(
+  Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int]), text(4_096), String)),
+  "a table of texts",
+);
+
+export const variables = value(
+  Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int, Schema.Boolean]), text(32_768), String)),
+  "a table of whole numbers, true, false and texts of at most 32768 characters",
+);

@@ -1,0 +1,30 @@
+/** A placement as its node's view has it, under "placement/ID". */
+import type { Reservation } from "../bid/protocol.ts";
+import type { ReloadSignal, Template } from "../spec/spec.ts";
+
+export interface Assignment {
+  /** It never goes back to "running". */
+  readonly wanted: "running" | "stopped";
+  readonly workload: string;
+  /** "0", "1", …; the node's name for a daemon. `workload.slot` names the instance, wherever it runs. */
+  readonly slot: string;
+  readonly type: "service" | "daemon" | "job";
+  /** The epoch of the entry that placed it. A later placement of the instance has a higher one. */
+  readonly generation: number;
+  readonly index: number;
+  /** When it changes, the node restarts the instance in place. */
+  readonly run: number;
+  /** When it changes, the node rewrites the files with secrets, and signals the instance if any differs. Level 4. */
+  readonly secretsChanged?: { readonly at: number; readonly signal: typeof ReloadSignal.Type };
+  /** The due time that a scheduled job runs for, Unix milliseconds. */
+  readonly dueAt: number | null;
+  readonly tenant: string | null;
+  readonly vlan: number | null;
+  /** The needs by which it is kept from other tenants. The node checks them again before it takes it. Level 6. */
+  readonly isolation?: readonly string[];
+  readonly reservation: Reservation;
+  readonly template: Template;
+}
+
+/** `ended`: the node keeps only its log, until the placement leaves the view. */
+export type PlacementView = Assignment | { readonly wanted: "ended" };

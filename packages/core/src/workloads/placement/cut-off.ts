@@ -1,0 +1,46 @@
+/**
+ * What a singleton does on a node that is cut off (docs/internals/leases.md). The choice is made once, with the placement. So node and
+ * members cannot disagree on it, whatever changes while they are apart.
+ */
+import { agents } from "../../cluster/agent/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { levelsOf } from "../../fencing/levels/state.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { poolOf, rulesOf } from "../pool/state.ts";
+import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";
+import { workloads, type WorkloadRow } from "../workload/state.ts";
+import { placements, type PlacementRow } from "./state.ts";
+
+/** For a new placement on a node. Undefined when it is no singleton, stays, or stops as it did before feature level 6. */
+export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (node: string) => WhenCutOff | undefined {
+  const { type, template } = workload.row.spec;
+  if (!isSingleton(workload.row.spec) || template.stay === true || (theCluster(world)?.row.featureLevel ?? 1) < 6)
+    return () => undefined;
+  const stop = predatesChoice(world, workload) ? undefined : "stop";
+  return (node) => {
+    if (template.whenCutOff !== undefined) return template.whenCutOff;
+    const agent = world.get(agents, node)?.row;
+    // An older agent stops every singleton.
+    if (agent === undefined || (agent.report?.state.level ?? 0) < 6) return stop;
+    if (type === "daemon" || isTiedToNode(template)) return "run";
+    const { whenCutOff = "auto" } = rulesOf(world, poolOf(world, agent.profile));
+    if (whenCutOff !== "auto") return whenCutOff === "run" ? "run" : stop;
+    const levels = levelsOf(world, node);
+    return stop !== undefined && levels.length > 0 && levels.every((level) => level.type !== "lease") ? "run" : stop;
+  };
+}
+
+/** Each such placement passes that on to the next, also to those of the service's next release. */
+function predatesChoice(world: World, workload: Stored<WorkloadRow>): boolean {
+  const { service } = workload.row.spec;
+  return (service === undefined ? [workload] : world.by(workloads, "service", service)).some(({ id }) =>
+    world.by(placements, "workload", id).some(({ row }) => stopsWhenCutOff(row) && row.whenCutOff === undefined),
+  );
+}
+
+export const stopsWhenCutOff = ({ singleton, stay, whenCutOff }: PlacementRow): boolean =>
+  singleton === true && stay !== true && whenCutOff !== "run";
+
+/** Whether a new placement on its node would do the other thing. */
+export const isChoiceOutdated = (row: PlacementRow, choose: ReturnType<typeof cutOffChooser>): boolean =>
+  (row.whenCutOff === "run") !== (choose(row.node) === "run");

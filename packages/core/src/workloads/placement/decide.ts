@@ -1,0 +1,62 @@
+import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { reject } from "../../kernel/command.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { isNewer } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { VolumeReleased, VolumeUsed } from "../../storage/volume/events.ts";
+import { volumesOf } from "../../storage/volume/state.ts";
+import { isTiedToNode } from "../spec/lease.ts";
+import { templateAt, workloads } from "../workload/state.ts";
+import { MovePlacement, ReportPlacement } from "./commands.ts";
+import { PlacementMoveRequested, PlacementReported } from "./events.ts";
+import { isActive, placements, type PlacementRow } from "./state.ts";
+import { isFinal, type Phase } from "./transitions.ts";
+
+export const placementRules = [
+  ReportPlacement.decidedBy((world, { id, stamp, state }, { actor }) => {
+    const row = world.get(placements, id)?.row;
+    if (row === undefined || !speaksFor(world, actor, row))
+      return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
+    if (row.ended !== null) return { events: [] };
+    if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `placement ${id} has a newer receipt`);
+    const agent = world.get(agents, row.node)?.row;
+    const isOnlyBoot = agent?.handover === null && agent.report?.stamp.boot === stamp.boot;
+    if (isFinal(state.phase) && !isOnlyBoot && (row.singleton ?? templateOf(world, row)?.singleton) === true)
+      return reject("not_ready", `another boot of node ${row.node} may still run ${id}`);
+    return { events: [PlacementReported.of(id, { stamp, state }), ...volumeEvents(world, row, state.phase)] };
+  }),
+  MovePlacement.decidedBy((world, { id }) => {
+    const row = world.get(placements, id)?.row;
+    if (row === undefined || !isActive(row)) return reject("not_found", `no placement ${id} is running`);
+    if (!isMovable(world, row))
+      return reject("conflict", `${id} cannot move`, "only services without volumes and without stay do");
+    return { events: row.moving ? [] : [PlacementMoveRequested.of(id, {})] };
+  }),
+];
+
+export const isMovable = (world: World, row: PlacementRow): boolean =>
+  row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;
+
+export const isTiedByData = (world: World, row: PlacementRow): boolean =>
+  row.exclusive === true && isTiedToNode(templateOf(world, row) ?? { volumes: [] });
+
+function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
+  const agent = world.get(agents, node)?.row;
+  return actor.name === node && agent?.incarnation === incarnation && standingOf(agent) === "active";
+}
+
+export function templateOf(world: World, { workload, revision }: PlacementRow) {
+  const row = world.get(workloads, workload)?.row;
+  return row && templateAt(row, revision);
+}
+
+/** A volume whose first placement is refused does not tie the instance to that node. */
+function volumeEvents(world: World, row: PlacementRow, phase: Phase): readonly DomainEvent[] {
+  if (row.exclusive !== true) return [];
+  const unused = volumesOf(world, row.workload, row.slot, templateOf(world, row)?.volumes ?? []).filter(
+    (volume) => !volume.row.used,
+  );
+  if (phase === "refused")
+    return unused.filter(({ index }) => index === row.placed.index).map(({ id }) => VolumeReleased.of(id, {}));
+  return phase === "running" || phase === "succeeded" ? unused.map(({ id }) => VolumeUsed.of(id, {})) : [];
+}

@@ -1,0 +1,89 @@
+import * as Schema from "effect/Schema";
+import { Stamp } from "../../cluster/agent/events.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { Name, ReloadSignal, Resources, WorkloadType } from "../spec/spec.ts";
+import { PlacementReport } from "./report.ts";
+
+const first = { v: 1, level: 3 } as const;
+const optional = Schema.optionalKey;
+
+/** The id names workload and slot. Fields that most placements lack are left out. */
+export const PlacementMade = defineEvent({
+  ...first,
+  type: "PlacementMade",
+  fields: {
+    node: NodeName,
+    /** Of the agent: another box of that name does not get it. */
+    incarnation: Index,
+    /** The auction's number in this entry. */
+    n: Index,
+    /** Counts the placements of the instance. */
+    serial: Index,
+    revision: Index,
+    run: Index,
+    workloadType: WorkloadType,
+    reservation: Schema.Struct({ ...Resources.fields, balloonBytes: Index, units: Index }),
+    /** Default 1. */
+    generation: optional(Index),
+    /** Fixed ports of the node, such as "80/tcp". */
+    ports: optional(Schema.Array(Schema.String)),
+    exclusive: optional(Schema.Literal(true)),
+    singleton: optional(Schema.Literal(true)),
+    stay: optional(Schema.Literal(true)),
+    /** Of a singleton, from level 6 on. `run`: it outlasts its node's lease. */
+    whenCutOff: optional(Schema.Literals(["stop", "run"])),
+    /** The feature level that an agent needs for its template. Default 3. */
+    level: optional(Index),
+    /** How many placements of the instance were refused in a row before it. */
+    refusals: optional(Index),
+    dueAt: optional(Timestamp),
+    tenant: optional(Name),
+    vlan: optional(Index),
+  },
+});
+
+export const StopReason = Schema.Literals(["unwanted", "updated", "moved", "replaced", "preempted"]);
+export type StopReason = typeof StopReason.Type;
+
+export const PlacementReported = defineEvent({
+  ...first,
+  type: "PlacementReported",
+  fields: { stamp: Stamp, state: PlacementReport },
+});
+/** `by`: the workload that preempts it. */
+export const PlacementStopOrdered = defineEvent({
+  ...first,
+  type: "PlacementStopOrdered",
+  fields: { reason: StopReason, by: optional(Name) },
+});
+export const PlacementRestartOrdered = defineEvent({ ...first, type: "PlacementRestartOrdered", fields: { run: Index } });
+/** A secret in its files was changed at `at`. Its node rewrites them, and signals it. */
+export const PlacementSecretsChanged = defineEvent({
+  type: "PlacementSecretsChanged",
+  v: 1,
+  level: 4,
+  fields: { at: Timestamp, signal: ReloadSignal },
+});
+export const PlacementMoveRequested = defineEvent({ ...first, type: "PlacementMoveRequested", fields: {} });
+/** It has finished, and its instance is to run again. */
+export const PlacementRetired = defineEvent({ ...first, type: "PlacementRetired", fields: {} });
+/** Its node was shut down or replaced, and holds no lease. `because`: an operator's statement that the box is off. */
+export const PlacementAbandoned = defineEvent({ ...first, type: "PlacementAbandoned", fields: { because: optional(text(500)) } });
+/** The fence of its node is proven. */
+export const PlacementFenced = defineEvent({ ...first, type: "PlacementFenced", fields: {} });
+export const PlacementForgotten = defineEvent({ ...first, type: "PlacementForgotten", fields: {} });
+
+export const placementEvents = [
+  PlacementMade,
+  PlacementReported,
+  PlacementStopOrdered,
+  PlacementRestartOrdered,
+  PlacementSecretsChanged,
+  PlacementMoveRequested,
+  PlacementRetired,
+  PlacementAbandoned,
+  PlacementFenced,
+  PlacementForgotten,
+];
+export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

@@ -1,0 +1,31 @@
+/** What a node says of a placement. */
+import * as Schema from "effect/Schema";
+import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
+import { Name } from "../spec/spec.ts";
+import { phases } from "./transitions.ts";
+
+/** With neither code nor signal nobody saw how it ended, as after a power cut. */
+export const Exit = Schema.Struct({ code: Schema.NullOr(between(0, 255)), signal: Schema.NullOr(text(16)), oom: Schema.Boolean });
+export type Exit = typeof Exit.Type;
+
+export const Health = Schema.Literals(["unchecked", "unknown", "healthy", "unhealthy"]);
+
+export const PlacementReport = Schema.Struct({
+  phase: Schema.Literals(phases),
+  /** `unchecked`: the template has no health check. `unknown`: no verdict since the last start. */
+  health: Health,
+  /** The `run` of the assignment that it has carried out. */
+  run: Index,
+  /** Restarts by the restart policy. */
+  restarts: Index,
+  /** The latest. */
+  exit: Schema.NullOr(Exit),
+  /** Why it is in this phase, for people. It never holds a secret. */
+  message: text(500),
+  /** IP address at which its ports answer; empty until it is known. */
+  host: matching(/^[0-9A-Fa-f.:]{0,45}$/, "an IP address"),
+  ports: listOf(Schema.Struct({ name: Name, port: between(1, 65_535) }), 32),
+  /** Limits that this node cannot enforce. */
+  unenforced: listOf(Schema.Literals(["cpu", "memory", "disk"]), 3),
+});
+export type PlacementReport = typeof PlacementReport.Type;

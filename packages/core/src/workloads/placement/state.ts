@@ -1,0 +1,136 @@
+/** A placement: one stay of an instance on a node. Until it has ended it holds its reservation. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Stamp } from "../../kernel/view.ts";
+import type { Stored, Table } from "../../kernel/world.ts";
+import type { Assignment } from "./assignment.ts";
+import type { PlacementEvent, PlacementMade, StopReason } from "./events.ts";
+import type { PlacementReport } from "./report.ts";
+import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
+
+export interface PlacementRow extends Omit<typeof PlacementMade.Type, "type" | "v" | "id"> {
+  readonly workload: string;
+  readonly slot: string;
+  readonly placed: { readonly index: number; readonly at: number };
+  readonly stop: StopReason | null;
+  readonly secretsChanged?: NonNullable<Assignment["secretsChanged"]>;
+  readonly moving: boolean;
+  readonly retired: boolean;
+  readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
+  readonly ended: (typeof finalPhases)[number] | "abandoned" | "fenced" | null;
+  /** When its phase last changed. */
+  readonly since: number;
+}
+export type Placement = Stored<PlacementRow>;
+
+/** It is wanted running. */
+export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === null && stop === null;
+
+/** A fence's proof ends it. A daemon, and a workload that stays, start again when their node does. */
+export const endsByFence = ({ ended, workloadType, stay }: PlacementRow): boolean =>
+  ended === null && workloadType !== "daemon" && stay !== true;
+
+/** Of a placement that has not ended. `pending`: its node has not reported yet. `unhealthy`: it runs, and fails its check. */
+export const liveStates = ["pending", ...livePhases, "unhealthy"] as const;
+
+function stateOf({ report }: PlacementRow): string {
+  if (report === null) return "pending";
+  return report.state.phase === "running" && report.state.health === "unhealthy" ? "unhealthy" : report.state.phase;
+}
+
+export const boxKey = (node: string, incarnation: number): string => `${node}/${incarnation}`;
+
+type PlacementIndex =
+  | "workload"
+  | "instance"
+  | "view"
+  | "node"
+  | "exclusive"
+  | "port"
+  | "preempted"
+  | "tenant"
+  | "movable"
+  | "singleton"
+  | "staying"
+  | "state";
+
+export const placements: Table<PlacementRow, PlacementIndex> = {
+  name: "placement",
+  indexes: {
+    workload: (row) => [row.workload],
+    instance: (row) => (row.exclusive === true ? [`${row.workload}.${row.slot}`] : []),
+    view: (row) => [row.node],
+    node: (row) => (row.ended === null ? [row.node] : []),
+    preempted: (row) => (row.ended === null && row.stop === "preempted" ? [row.node] : []),
+    exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
+    port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
+    tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
+    movable: (row) => (endsByFence(row) ? [boxKey(row.node, row.incarnation)] : []),
+    singleton: (row) => (endsByFence(row) && row.singleton === true ? [boxKey(row.node, row.incarnation)] : []),
+    staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
+    state: (row) => (row.ended === null ? [stateOf(row)] : []),
+  },
+  sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },
+};
+
+export const placementId = (workload: string, slot: string, bits: string): string => `${workload}.${slot}.${bits.slice(0, 8)}`;
+
+/** Of a placement's or a volume's id. */
+export const workloadOf = (id: string): string => id.slice(0, id.indexOf("."));
+
+/** By its node's last word. */
+export function isServing({ report, run }: PlacementRow): boolean {
+  if (report?.state.phase !== "running" || report.state.run !== run) return false;
+  return report.state.health === "healthy" || report.state.health === "unchecked";
+}
+
+/** It runs, and fails its readiness check. One that fails its health check is in the phase `restarting` at once. */
+export const isUnready = (row: PlacementRow): boolean => stateOf(row) === "unhealthy";
+
+export function evolvePlacement(
+  row: PlacementRow | undefined,
+  event: PlacementEvent,
+  { index, at }: EventContext,
+): PlacementRow | undefined {
+  if (event.type === "PlacementMade") {
+    const { type: _type, v: _v, id, ...made } = event;
+    const [workload = "", slot = ""] = id.split(".");
+    return {
+      workload,
+      slot,
+      placed: { index, at },
+      stop: null,
+      moving: false,
+      retired: false,
+      report: null,
+      ended: null,
+      since: at,
+      ...made,
+    };
+  }
+  if (row === undefined) throw new Error(`${event.type} of placement ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "PlacementReported": {
+      const { stamp, state } = event;
+      const since = row.report?.state.phase === state.phase ? row.since : at;
+      return { ...row, report: { stamp, state }, ended: isFinal(state.phase) ? state.phase : null, since };
+    }
+    case "PlacementStopOrdered":
+      return { ...row, stop: event.reason };
+    case "PlacementRestartOrdered":
+      return { ...row, run: event.run };
+    case "PlacementSecretsChanged":
+      return { ...row, secretsChanged: { at: event.at, signal: event.signal } };
+    case "PlacementMoveRequested":
+      return { ...row, moving: true };
+    case "PlacementRetired":
+      return { ...row, retired: true };
+    case "PlacementAbandoned":
+      return { ...row, ended: "abandoned", since: at };
+    case "PlacementFenced":
+      return { ...row, ended: "fenced", since: at };
+    case "PlacementForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("placement", event);
+  }
+}

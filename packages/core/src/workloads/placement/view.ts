@@ -1,0 +1,41 @@
+import { agents } from "../../cluster/agent/state.ts";
+import type { NounView } from "../../kernel/view.ts";
+import { isolationNeeds } from "../workload/isolation.ts";
+import { templateAt, workloads } from "../workload/state.ts";
+import type { PlacementView } from "./assignment.ts";
+import { ReportPlacement } from "./commands.ts";
+import type { PlacementRow } from "./state.ts";
+
+export const placementView: NounView<PlacementRow> = {
+  to: { index: "view" },
+  needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : 4)),
+  render: (row, _level, world): PlacementView | undefined => {
+    if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
+    const { workload, slot, run, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
+    const owner = world.get(workloads, workload)?.row;
+    const template = owner && templateAt(owner, row.revision);
+    if (row.ended !== null || template === undefined) return { wanted: "ended" };
+    const isolation = tenant === null ? [] : isolationNeeds(world, workload, template);
+    const wanted = row.stop === null ? "running" : "stopped";
+    return {
+      wanted,
+      workload,
+      slot,
+      type: row.workloadType,
+      generation,
+      index: row.placed.index,
+      run,
+      ...(row.secretsChanged && { secretsChanged: row.secretsChanged }),
+      dueAt,
+      tenant,
+      vlan,
+      ...(isolation.length > 0 && { isolation }),
+      reservation,
+      template:
+        row.singleton === true
+          ? { ...template, singleton: true, ...(row.whenCutOff === "run" && { whenCutOff: "run" }) }
+          : template,
+    };
+  },
+  receipt: ReportPlacement.type,
+};

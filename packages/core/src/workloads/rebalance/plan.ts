@@ -1,0 +1,117 @@
+/** Simulates the auctions that moves would cause, and keeps those that gain enough (docs/pools-and-tenants.md). */
+import type { Bid } from "../auction/events.ts";
+import { bidOrder } from "../auction/rank.ts";
+import { scoreOf } from "../bid/score.ts";
+import type { World } from "../../kernel/world.ts";
+import { isActive, placements } from "../placement/state.ts";
+import { rulesOf } from "../pool/state.ts";
+import { Bidders, bidOf, type Bidder } from "../scheduler/bidders.ts";
+import { Ledger } from "../scheduler/ledger.ts";
+import { mayOverlap } from "../scheduler/plan.ts";
+import { Spread } from "../scheduler/spread.ts";
+import type { Move } from "./routes.ts";
+import { ownBid, type Answers, type Movable } from "./shortlist.ts";
+
+/**
+ * Examines each instance once, always one of the node that is fullest by then, and yields its move or null. The caller may pause or stop
+ * between them. `answers` must cover the instances' needs. The way back has the opposite gain, so no later plan undoes a move by itself.
+ */
+export function* proposeMoves(
+  world: World,
+  instances: readonly Movable[],
+  answers: Answers,
+  gainMin: number,
+): Generator<Move | null> {
+  const simulation = new Simulation(world, answers);
+  let left = instances.flatMap((instance) => {
+    const source = simulation.bidders.admit(instance.placement.row.node, instance.workload.row.spec.constraints, []);
+    return "reason" in source ? [] : { instance, source };
+  });
+  while (left.length > 0) {
+    const bids = left.map(({ source }) => ownBid(world, source) ?? Infinity);
+    const next = left[bids.indexOf(Math.min(...bids))];
+    left = left.filter((each) => each !== next);
+    if (next !== undefined) yield simulation.tryMove(next.instance, next.source, gainMin);
+  }
+}
+
+class Simulation {
+  readonly bidders: Bidders;
+  readonly #world: World;
+  readonly #ledger: Ledger;
+  readonly #nodes: readonly string[];
+  readonly #spreads = new Map<string, Spread>();
+
+  constructor(world: World, answers: Answers) {
+    [this.#world, this.#ledger, this.#nodes] = [world, new Ledger(world), Object.keys(answers)];
+    this.bidders = new Bidders(world, this.#ledger, answers);
+  }
+
+  tryMove(instance: Movable, source: Bidder, gainMin: number): Move | null {
+    const { node, reservation, ports = [] } = instance.placement.row;
+    const spread = this.#spreadOf(instance);
+    spread.add(node, -1);
+    const move = this.#moveOf(instance, source, spread);
+    const isWorthIt = move !== null && (move.reason === "spread" || move.gain >= gainMin);
+    spread.add(isWorthIt ? move.to : node);
+    if (!isWorthIt) return null;
+    this.#ledger.charge("node", node, reservation, -1);
+    this.#ledger.charge("node", move.to, reservation);
+    for (const port of ports) this.#ledger.takePort(move.to, port);
+    return move;
+  }
+
+  #moveOf(instance: Movable, source: Bidder, spread: Spread): Move | null {
+    const {
+      id,
+      row: { workload, slot, reservation },
+    } = instance.placement;
+    const [bid, winner] = [ownBid(this.#world, source, reservation), this.#winner(instance, spread)];
+    if (bid === null || winner === undefined) return null;
+    const [to, score, siblings] = winner;
+    if (siblings > spread.countAt(source)) return null;
+    return {
+      placement: id,
+      workload,
+      instance: `${workload}.${slot}`,
+      from: source.name,
+      to,
+      bid,
+      gain: score - bid,
+      reason: siblings < spread.countAt(source) ? "spread" : "room",
+      interrupts: !mayOverlap(this.#world, instance.placement),
+    };
+  }
+
+  #winner({ placement, workload, needs }: Movable, spread: Spread): Bid | undefined {
+    const [{ node, reservation, ports = [] }, { spec }] = [placement.row, workload.row];
+    const [rules, order] = [rulesOf(this.#world, spec.constraints.pool), bidOrder(workload.id)];
+    let best: Bid | undefined;
+    for (const name of this.#nodes) {
+      const bidder = this.bidders.admit(name, spec.constraints, needs);
+      if (name === node || "reason" in bidder || ports.some((port) => this.#ledger.isPortTaken(name, port))) continue;
+      const siblings = spread.countAt(bidder);
+      const score = scoreOf(
+        reservation,
+        { offer: bidder.offer, reserved: bidder.account.reserved, limits: bidder.profile.limits },
+        rules,
+      );
+      if (typeof score !== "number" || (siblings > 0 && spec.spread?.strict === true)) continue;
+      const bid = bidOf(bidder, score, siblings);
+      if (best === undefined || order(bid, best) < 0) best = bid;
+    }
+    return best;
+  }
+
+  #spreadOf({ workload: { id, row } }: Movable): Spread {
+    const spread =
+      this.#spreads.get(id) ??
+      new Spread(
+        this.#world,
+        row.spec.spread?.by,
+        this.#world.by(placements, "workload", id).filter((each) => isActive(each.row)),
+      );
+    this.#spreads.set(id, spread);
+    return spread;
+  }
+}

@@ -1,0 +1,96 @@
+/** Which instances a plan examines: the movable ones of the fullest nodes, as many as its limits allow. */
+import { isBidAnswer } from "../bid/answer.ts";
+import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
+import { scoreOf } from "../bid/score.ts";
+import type { World } from "../../kernel/world.ts";
+import { isMovable } from "../placement/decide.ts";
+import { placements, type Placement } from "../placement/state.ts";
+import { rulesOf } from "../pool/state.ts";
+import type { Bidder } from "../scheduler/bidders.ts";
+import { candidateOf } from "../scheduler/eligibility.ts";
+import { isReady, type Workload } from "../scheduler/instances.ts";
+import { accountOf } from "../scheduler/ledger.ts";
+import { needsIn } from "../secret/needs.ts";
+import { workloads } from "../workload/state.ts";
+
+/** Answers to the question `bid`, by node. */
+export type Answers = Readonly<Record<string, unknown>>;
+
+export interface Movable {
+  readonly placement: Placement;
+  readonly workload: Workload;
+  readonly needs: readonly string[];
+}
+
+export interface Shortlist {
+  readonly instances: readonly Movable[];
+  readonly complete: boolean;
+}
+
+/** `pairs` of an instance and a node; `rows` of placements that are read. */
+const limits = { instances: 500, pairs: 250_000, needs: 64, rows: 20_000 };
+/** Outside load comes and goes. An instance that was moved does not follow it for this long. */
+export const restMs = 600_000;
+
+export function shortlist(world: World, answers: Answers, now: number): Shortlist {
+  const nodes = fullestFirst(world, answers);
+  const instancesMax = Math.min(limits.instances, limits.pairs / nodes.length);
+  const [instances, settled] = [new Array<Movable>(), new Map<string, ReadonlySet<string>>()];
+  let [announced, rows, complete] = [new Set<string>(), 0, true];
+  for (const node of nodes) {
+    for (const placement of world.by(placements, "node", node)) {
+      if (instances.length >= instancesMax || ++rows > limits.rows) return { instances, complete: false };
+      const workload = world.get(workloads, placement.row.workload);
+      if (workload === undefined || !isMovable(world, placement.row)) continue;
+      if (!settled.has(workload.id)) {
+        rows += world.countBy(placements, "workload", workload.id);
+        settled.set(workload.id, settledSlots(world, workload, now));
+      }
+      if (settled.get(workload.id)?.has(placement.row.slot) !== true) continue;
+      const needs = needsIn(world, workload.row.spec, workload.id);
+      const all = new Set([...announced, ...needs]);
+      if (all.size > limits.needs) complete = false;
+      else {
+        announced = all;
+        instances.push({ placement, workload, needs });
+      }
+    }
+  }
+  return { instances, complete };
+}
+
+/** What the node would bid for a reservation that it holds: 0 when it is too full or too hot, null when it cannot tell. */
+export function ownBid(
+  world: World,
+  { offer, account, profile, pool }: Pick<Bidder, "offer" | "account" | "profile" | "pool">,
+  held: Reservation = noReservation,
+): number | null {
+  const score = scoreOf(
+    held,
+    { offer, reserved: plus(account.reserved, held, -1), limits: profile.limits },
+    rulesOf(world, pool),
+  );
+  if (typeof score === "number") return score;
+  return score.reason.endsWith("-unknown") ? null : 0;
+}
+
+function fullestFirst(world: World, answers: Answers): readonly string[] {
+  const nodes = Object.entries(answers).flatMap(([name, answer]) => {
+    const node = candidateOf(world, name);
+    if (node === undefined || !isBidAnswer(answer)) return [];
+    const bid = ownBid(world, { ...node, offer: answer.offer, account: accountOf(world, "node", name) });
+    return bid === null ? [] : { name, bid };
+  });
+  return nodes.toSorted((a, b) => a.bid - b.bid || (a.name < b.name ? -1 : 1)).map(({ name }) => name);
+}
+
+/** None while the workload starts, updates, moves or lacks an instance. */
+function settledSlots(world: World, { id, row: { run, spec } }: Workload, now: number): ReadonlySet<string> {
+  const all = world.by(placements, "workload", id);
+  const live = all.filter(({ row }) => row.ended === null);
+  const isSteady =
+    live.length === spec.replicas && live.every((each) => isReady(world, each) && each.row.run === run && !each.row.moving);
+  const slots = new Set(isSteady ? live.map(({ row }) => row.slot) : []);
+  for (const { row } of all) if (row.moving && now < row.since + restMs) slots.delete(row.slot);
+  return slots;
+}

@@ -1,0 +1,229 @@
+/** The auctions of one workload within a batch: scores the bidders for each vacancy, and places it on the best. */
+import type { Selection } from "../auction/commands.ts";
+import { AuctionFailed, AuctionWon, type Bid, type Tally } from "../auction/events.ts";
+import { bidOrder, keepBest } from "../auction/rank.ts";
+import { Tallies, type Reason } from "../auction/reasons.ts";
+import { bidVersion, plus, type Reservation } from "../bid/protocol.ts";
+import { scoreOf } from "../bid/score.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { currentGeneration } from "../../cluster/generation/state.ts";
+import { cutOffChooser } from "../placement/cut-off.ts";
+import { PlacementMade } from "../placement/events.ts";
+import { placementId, type Placement } from "../placement/state.ts";
+import type { Pool } from "../pool/events.ts";
+import { rulesOf } from "../pool/state.ts";
+import { tenants } from "../tenant/state.ts";
+import { needsIn } from "../secret/needs.ts";
+import { isSingleton } from "../spec/lease.ts";
+import { levelOfTemplate } from "../spec/level.ts";
+import { portKey } from "../spec/needs.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import type { Batch } from "./batch.ts";
+import { bidOf, type Bidder, type Field } from "./bidders.ts";
+import { presenceOf } from "./eligibility.ts";
+import { isExclusive, type Instance, type Workload } from "./instances.ts";
+import { charged, quotaExcess, reservationOf } from "./ledger.ts";
+import { cheapestEviction } from "./preemption.ts";
+import { Spread } from "./spread.ts";
+import type { Vacancy } from "./vacancy.ts";
+import { claimEvents, volumeDemand, type Claimant } from "./volume-claims.ts";
+
+/** `bidders` are those that lacked only room. */
+export type Failure = Field;
+
+/** Of one preemption; further ones follow when these have stopped. */
+const victimsMax = 100;
+
+export class WorkloadAuction {
+  readonly #batch: Batch;
+  readonly #workload: Workload;
+  readonly #spec: WorkloadSpec;
+  readonly #rules: Pool;
+  readonly #reservation: Reservation;
+  readonly #needs: readonly string[];
+  readonly #ports: readonly string[];
+  readonly #spread: Spread;
+  readonly #order: (a: Bid, b: Bid) => number;
+  readonly #field: Field;
+  readonly #selection: Selection;
+  readonly #whenCutOff: ReturnType<typeof cutOffChooser>;
+
+  constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
+    const { spec } = workload.row;
+    [this.#batch, this.#workload, this.#spec] = [batch, workload, spec];
+    this.#rules = rulesOf(batch.world, spec.constraints.pool);
+    this.#reservation = reservationOf(spec.template);
+    this.#needs = needsIn(batch.world, spec, workload.id);
+    this.#ports = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
+    this.#spread = new Spread(
+      batch.world,
+      spec.spread?.by,
+      instances.flatMap(({ active }) => active[0] ?? []),
+    );
+    this.#selection = selection;
+    this.#whenCutOff = cutOffChooser(batch.world, workload);
+    this.#order = bidOrder(workload.id);
+    const likeness = JSON.stringify([spec.constraints, this.#needs]);
+    this.#field = batch.sharedField(selection, likeness, () => this.#fieldOf(selection, this.#needs));
+  }
+
+  /** Null when it is placed. */
+  place(vacancy: Vacancy): Failure | null {
+    const [demand, charge] = [this.#demandOf(vacancy, "node"), this.#demandOf(vacancy, "tenant")];
+    const excess = this.#quotaExcess(vacancy, charge);
+    if (excess !== null) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
+    const { node, needs, replaces } = vacancy;
+    const selection = node === undefined ? this.#selection : { nodes: [node], others: [] };
+    const field = node === undefined && needs.length === 0 ? this.#field : this.#fieldOf(selection, [...this.#needs, ...needs]);
+    this.#spread.add(replaces?.row.node, -1);
+    const { bids, short, others } = this.#score(field, vacancy, demand);
+    const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
+    this.#spread.add(winner?.name ?? replaces?.row.node);
+    if (winner === undefined) return { asked: field.asked, bidders: short, others };
+    const placement = placementId(this.#workload.id, vacancy.slot, this.#batch.bits);
+    const record = this.#record(field.asked, others);
+    this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
+    this.#award(placement, record.n, vacancy, winner);
+    this.#reserve(winner.name, demand, charge);
+    return null;
+  }
+
+  /** Orders less important instances to stop, and holds their room against the rest of the batch. Null when that does not help. */
+  preempt(vacancy: Vacancy, { bidders }: Failure, mayEvict: boolean): Reason | null {
+    if (!this.#rules.preemption) return null;
+    const { world, stopped } = this.#batch;
+    const reservation = this.#demandOf(vacancy, "node");
+    for (const { account } of bidders) this.#batch.effort += account.instances;
+    const eviction = cheapestEviction(world, bidders, {
+      reservation,
+      priority: this.#spec.priority,
+      rules: this.#rules,
+      stopped,
+    });
+    if (eviction === undefined || (!mayEvict && eviction.victims.length > 0)) return null;
+    for (const victim of eviction.victims.slice(0, victimsMax))
+      this.#batch.stop(victim, { reason: "preempted", by: this.#workload.id });
+    this.#reserve(eviction.bidder.name, reservation);
+    this.#spread.add(eviction.bidder.name);
+    return { reason: "preemption", detail: `instances on ${eviction.bidder.name} are stopping to make room` };
+  }
+
+  recordFailure(asked: number, others: readonly Tally[]): void {
+    this.#batch.add(AuctionFailed.of(this.#workload.id, this.#record(asked, others)));
+  }
+
+  #fieldOf({ nodes, others }: Selection, needs: readonly string[]): Field {
+    const [bidders, tallies] = [new Array<Bidder>(), new Tallies(others)];
+    const wasAnnounced = needs.every((need) => this.#batch.announced.has(need));
+    for (const name of nodes) {
+      const bidder = wasAnnounced ? this.#batch.bidders.admit(name, this.#spec.constraints, needs) : { reason: "not-asked" };
+      if ("reason" in bidder) tallies.add(bidder);
+      else bidders.push(bidder);
+    }
+    this.#batch.effort += nodes.length;
+    return { asked: nodes.length, bidders, others: tallies.list() };
+  }
+
+  #score({ bidders, others }: Field, vacancy: Vacancy, demand: Reservation) {
+    const [bids, short, tallies] = [new Array<Bid>(), new Array<Bidder>(), new Tallies(others)];
+    let valid = 0;
+    for (const bidder of bidders) {
+      const { name, offer, account, profile } = bidder;
+      const siblings = this.#spread.countAt(bidder);
+      const bar = this.#barOf(name, siblings, vacancy);
+      const score = bar ?? scoreOf(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
+      if (typeof score === "number") {
+        keepBest(bids, bidOf(bidder, score, siblings), this.#order);
+        valid += 1;
+      } else {
+        tallies.add(score);
+        if (bar === null) short.push(bidder);
+      }
+    }
+    if (valid > bids.length) tallies.add({ reason: "outbid" }, valid - bids.length);
+    this.#batch.effort += bidders.length;
+    return { bids, short, others: tallies.list() };
+  }
+
+  #barOf(node: string, siblings: number, { avoid }: Vacancy): Reason | null {
+    if (avoid.includes(node)) return { reason: "avoided" };
+    if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
+    for (const port of this.#ports) {
+      if (this.#batch.ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
+      if (this.#batch.ledger.isEntrancePort(node, port)) return { reason: "port", detail: `the entrance has ${port}` };
+    }
+    return null;
+  }
+
+  #claimantOf = ({ slot }: Vacancy): Claimant => ({ workload: this.#workload.id, slot, spec: this.#spec });
+
+  #demandOf(vacancy: Vacancy, of: "node" | "tenant"): Reservation {
+    const diskBytes = volumeDemand(this.#batch.world, this.#claimantOf(vacancy), of);
+    return diskBytes === 0 ? this.#reservation : plus(this.#reservation, { diskBytes });
+  }
+
+  /** The placement that the winning entry orders to stop. */
+  #lostOf({ replaces }: Vacancy): Placement | undefined {
+    return replaces !== undefined && presenceOf(this.#batch.world, replaces.row) !== "present" ? replaces : undefined;
+  }
+
+  #quotaExcess(vacancy: Vacancy, demand: Reservation): Reason | null {
+    const { tenant } = this.#spec;
+    if (tenant === undefined) return null;
+    const [held, lost] = [charged(this.#batch.ledger.account("tenant", tenant), demand), this.#lostOf(vacancy)];
+    return quotaExcess(this.#batch.world, tenant, lost === undefined ? held : charged(held, lost.row.reservation, -1));
+  }
+
+  #record(asked: number, others: readonly Tally[]) {
+    return {
+      n: this.#batch.n++,
+      formula: bidVersion,
+      revision: this.#workload.row.revision,
+      resources: this.#spec.template.resources,
+      asked,
+      others,
+    };
+  }
+
+  #award(id: string, n: number, vacancy: Vacancy, { name: node, incarnation }: Bidder): void {
+    const [{ revision, run, dueAt }, { serial, refusals }, { tenant, type }] = [this.#workload.row, vacancy, this.#spec];
+    const vlan = tenant === undefined ? null : (this.#batch.world.get(tenants, tenant)?.row.vlan ?? null);
+    const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
+    // An older member would not tell the node that the job needs its lease.
+    const singleton =
+      (theCluster(this.#batch.world)?.row.featureLevel ?? 1) < 6 ? this.#spec.template.singleton : isSingleton(this.#spec);
+    const [lost, whenCutOff] = [this.#lostOf(vacancy), this.#whenCutOff(node)];
+    if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
+    for (const event of claimEvents(this.#batch.world, this.#claimantOf(vacancy), node)) this.#batch.add(event);
+    this.#batch.add(
+      PlacementMade.of(id, {
+        node,
+        incarnation,
+        n,
+        serial,
+        revision,
+        run,
+        workloadType: type,
+        reservation: this.#reservation,
+        ...(generation > 1 && { generation }),
+        ...(this.#ports.length > 0 && { ports: this.#ports }),
+        ...((singleton || isExclusive(this.#spec)) && { exclusive: true }),
+        ...(singleton && { singleton }),
+        ...(whenCutOff !== undefined && { whenCutOff }),
+        ...(this.#spec.template.stay === true && { stay: true }),
+        ...(levelOfTemplate(this.#spec.template) > 3 && { level: levelOfTemplate(this.#spec.template) }),
+        ...(refusals > 0 && { refusals }),
+        ...(dueAt !== null && { dueAt }),
+        ...(tenant !== undefined && { tenant }),
+        ...(vlan !== null && { vlan }),
+      }),
+    );
+  }
+
+  #reserve(node: string, demand: Reservation, charge = demand): void {
+    const { ledger } = this.#batch;
+    ledger.charge("node", node, demand);
+    if (this.#spec.tenant !== undefined) ledger.charge("tenant", this.#spec.tenant, charge);
+    for (const port of this.#ports) ledger.takePort(node, port);
+  }
+}

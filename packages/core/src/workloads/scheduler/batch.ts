@@ -1,0 +1,61 @@
+/** One entry of auctions while it is being decided. */
+import type { DecideAuctions, Selection } from "../auction/commands.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { PlacementStopOrdered } from "../placement/events.ts";
+import type { Placement } from "../placement/state.ts";
+import { jsonBytes } from "../spec/rules.ts";
+import { Bidders, type Field } from "./bidders.ts";
+import { Ledger } from "./ledger.ts";
+
+export const batchBytesMax = 512 * 1024;
+/** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
+const headroomBytes = 32 * 1024;
+/** Bids to score. The leader does nothing else meanwhile. */
+const effortMax = 100_000;
+
+export class Batch {
+  readonly world: World;
+  readonly bits: string;
+  readonly ledger: Ledger;
+  readonly bidders: Bidders;
+  readonly announced: ReadonlySet<string>;
+  readonly events: DomainEvent[] = [];
+  readonly stopped = new Set<string>();
+  /** The number of the next auction. */
+  n = 0;
+  effort = 0;
+  #bytes = 0;
+  readonly #fields = new Map<string, readonly [Selection, Field]>();
+
+  constructor(world: World, { answers, needs }: typeof DecideAuctions.Type, bits: string) {
+    this.world = world;
+    this.bits = bits;
+    this.ledger = new Ledger(world);
+    this.bidders = new Bidders(world, this.ledger, answers);
+    this.announced = new Set(needs);
+  }
+
+  get isFull(): boolean {
+    return this.#bytes > batchBytesMax - headroomBytes || this.effort > effortMax;
+  }
+
+  /** Workloads that are alike check their bidders once. */
+  sharedField(selection: Selection, likeness: string, make: () => Field): Field {
+    let known = this.#fields.get(likeness);
+    if (known?.[0] !== selection) this.#fields.set(likeness, (known = [selection, make()]));
+    return known[1];
+  }
+
+  add(event: DomainEvent): void {
+    this.events.push(event);
+    this.#bytes += jsonBytes(event);
+  }
+
+  /** Its tenant gets the quota back now; its node gets the room back with the receipt. */
+  stop({ id, row }: Placement, why: Parameters<typeof PlacementStopOrdered.of>[1]): void {
+    this.stopped.add(id);
+    this.add(PlacementStopOrdered.of(id, why));
+    if (row.tenant !== undefined) this.ledger.charge("tenant", row.tenant, row.reservation, -1);
+  }
+}

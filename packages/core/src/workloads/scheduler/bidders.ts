@@ -1,0 +1,69 @@
+/** The nodes that were asked in one batch: each one's answer, checked, beside what the rows say of it now. */
+import { agents } from "../../cluster/agent/state.ts";
+import type { Bid, Tally } from "../auction/events.ts";
+import type { Reason } from "../auction/reasons.ts";
+import { isBidAnswer } from "../bid/answer.ts";
+import type { BidAnswer } from "../bid/protocol.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Constraints } from "../spec/spec.ts";
+import { candidateOf, ineligibility, type Candidate } from "./eligibility.ts";
+import type { Account, Ledger } from "./ledger.ts";
+
+export interface Bidder extends Candidate, Pick<BidAnswer, "offer" | "lacks"> {
+  readonly account: Account;
+  readonly neighbours: readonly Account[];
+}
+
+/** The asked nodes that could run a workload if they had room, and the reasons of all others. */
+export interface Field {
+  readonly asked: number;
+  readonly bidders: readonly Bidder[];
+  readonly others: readonly Tally[];
+}
+
+const detailCharsMax = 300;
+
+export class Bidders {
+  readonly #heard = new Map<string, Bidder | Reason>();
+
+  constructor(world: World, ledger: Ledger, answers: Readonly<Record<string, unknown>>) {
+    for (const [name, answer] of Object.entries(answers)) this.#heard.set(name, bidderOf(world, ledger, name, answer));
+  }
+
+  /** The node, or why it cannot run such a workload whatever room it has. */
+  admit(name: string, constraints: Constraints, needs: readonly string[]): Bidder | Reason {
+    const bidder = this.#heard.get(name) ?? { reason: "not-asked" };
+    if ("reason" in bidder) return bidder;
+    const reason = ineligibility(bidder, constraints);
+    if (reason !== null) return { reason };
+    const need = needs.find((each) => Object.hasOwn(bidder.lacks, each));
+    if (need === undefined) return bidder;
+    return { reason: need.replace(/:.*/s, ""), detail: `${name}: ${bidder.lacks[need]}`.slice(0, detailCharsMax).toWellFormed() };
+  }
+}
+
+export function bidOf({ name, offer, neighbours }: Bidder, score: number, siblings: number): Bid {
+  const around = neighbours.reduce((sum, { instances }) => sum + instances, 0);
+  return [name, score, siblings, known(offer.thermalMargin), around, known(offer.wear)];
+}
+
+const known = (reading: number | "unknown"): number | null => (reading === "unknown" ? null : reading);
+
+function bidderOf(world: World, ledger: Ledger, name: string, answer: unknown): Bidder | Reason {
+  const candidate = candidateOf(world, name);
+  if (candidate === undefined) return { reason: "duty" };
+  if (!isBidAnswer(answer)) return { reason: answer === null ? "late" : "invalid" };
+  const neighbours = baysAround(candidate).flatMap((bay) =>
+    world.by(agents, "bay", bay).map(({ id }) => ledger.account("node", id)),
+  );
+  return { ...candidate, offer: answer.offer, lacks: answer.lacks, account: ledger.account("node", name), neighbours };
+}
+
+/** Slots count from 1, in rows of `chassis-columns`. Without that label there is one row. */
+function baysAround({ profile: { labels } }: Candidate): readonly string[] {
+  const [slot, columns] = [Number(labels["slot"]), Number(labels["chassis-columns"]) || Infinity];
+  if (labels["chassis"] === undefined || !Number.isInteger(slot)) return [];
+  const rowOf = (of: number): number => Math.floor((of - 1) / columns);
+  const beside = [slot - 1, slot + 1].filter((other) => rowOf(other) === rowOf(slot));
+  return [...beside, slot - columns, slot + columns].filter(Number.isFinite).map((other) => `${labels["chassis"]}/${other}`);
+}

@@ -1,0 +1,62 @@
+/** Removes the rows that a workload needs no longer, and at last its own. */
+import { agents } from "../../cluster/agent/state.ts";
+import { fences } from "../../fencing/fence/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { PlacementAbandoned, PlacementFenced, PlacementForgotten } from "../placement/events.ts";
+import { endsByFence, type Placement } from "../placement/state.ts";
+import { VolumeDeletionOrdered, VolumeReleased } from "../../storage/volume/events.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { WorkloadPurged, WorkloadPurgeOrdered, WorkloadRetained, WorkloadRevisionsDropped } from "../workload/events.ts";
+import { candidateOf, presenceOf } from "./eligibility.ts";
+import { homePlacement, isProvenFor } from "./home.ts";
+import type { Instance, Workload } from "./instances.ts";
+
+/** Of each instance, for their logs. */
+const endedKept = 3;
+
+export function cleanUp(
+  world: World,
+  { id, row }: Workload,
+  instances: readonly Instance[],
+  now: number,
+): readonly DomainEvent[] {
+  const isPurged = row.wanted === "purged";
+  const live = instances.flatMap(({ placements }) => placements.filter((each) => each.row.ended === null));
+  const events: DomainEvent[] = live.flatMap((each) => endOf(world, each) ?? []);
+  for (const { inSpec, placements } of instances) {
+    const ended = placements.filter((each) => each.row.ended !== null);
+    const kept = inSpec && !isPurged ? [...ended.slice(0, endedKept), homePlacement(row.spec, ended)] : [];
+    for (const each of ended) if (!kept.includes(each)) events.push(PlacementForgotten.of(each.id, {}));
+  }
+
+  const revisions = row.earlier
+    .map(({ revision }) => revision)
+    .filter((revision) => live.every((each) => each.row.revision !== revision));
+  if (revisions.length > 0) events.push(WorkloadRevisionsDropped.of(id, { revisions }));
+
+  const data = world.by(volumes, "workload", id);
+  for (const volume of data) {
+    if (volume.row.wanted === "kept" && isPurged && live.length === 0) events.push(VolumeDeletionOrdered.of(volume.id, {}));
+    if (volume.row.wanted === "deleted" && candidateOf(world, volume.row.node) === undefined)
+      events.push(VolumeReleased.of(volume.id, {}));
+  }
+  if (row.purgeAt !== null && row.purgeAt <= now)
+    events.push((data.length > 0 ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
+  if (isPurged && live.length === 0 && data.length === 0) events.push(WorkloadPurged.of(id, {}));
+  return events;
+}
+
+/** Without a receipt. Giving up a box does not prove that its singletons have ended. */
+function endOf(world: World, { id, row }: Placement): DomainEvent | null {
+  const isProvenOver = isProvenFor(world, row.node, row.incarnation, row.whenCutOff === "run" || row.stay);
+  if (endsByFence(row) && isProvenOver) {
+    // The end of a lease ends only singletons. The others are given up, and may run until their node hears of that.
+    const hasEnded = row.singleton === true || world.get(fences, row.node)?.row.proof?.by !== "lease";
+    return (hasEnded ? PlacementFenced : PlacementAbandoned).of(id, {});
+  }
+  if (presenceOf(world, row) !== "gone") return null;
+  const agent = world.get(agents, row.node)?.row;
+  const isOver = (agent?.incarnation === row.incarnation && agent.vacated) || isProvenOver;
+  return isOver || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;
+}

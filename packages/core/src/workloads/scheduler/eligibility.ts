@@ -1,0 +1,50 @@
+/** What the rows say of a node: whether it may take a workload, and what has become of its placements. */
+import { agents, isGone, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
+import { nodeClasses } from "../../metal/objects/state.ts";
+import { isFencedOff, isProven } from "../../fencing/fence/state.ts";
+import type { World } from "../../kernel/world.ts";
+import type { PlacementRow } from "../placement/state.ts";
+import { hasLabels, poolOf } from "../pool/state.ts";
+import type { Constraints } from "../spec/spec.ts";
+
+export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
+  readonly name: string;
+  readonly pool: string;
+  /** Why it takes no work at all. */
+  readonly unavailable: "duty" | "contact" | null;
+  /** Its class runs no workloads. */
+  readonly isIdle?: boolean;
+}
+
+/** Undefined unless the node is an agent of this cluster now. */
+export function candidateOf(world: World, name: string): Candidate | undefined {
+  const row = world.get(agents, name)?.row;
+  if (row === undefined || standingOf(row) !== "active") return undefined;
+  const { profile, incarnation, duty, contact } = row;
+  const silent = contact === "reachable" && !isFencedOff(world, name) ? null : "contact";
+  const isIdle = world.get(nodeClasses, profile.class)?.row.runsWorkloads === false;
+  return { name, profile, incarnation, pool: poolOf(world, profile), unavailable: duty === "on-duty" ? silent : "duty", isIdle };
+}
+
+export function mismatch(
+  { name, pool, profile, isIdle }: Candidate,
+  wanted: Constraints,
+): "pool" | "class" | "node" | "labels" | null {
+  if (pool !== wanted.pool) return "pool";
+  if (isIdle === true || (wanted.classes.length > 0 && !wanted.classes.includes(profile.class))) return "class";
+  if (wanted.nodes.length > 0 && !wanted.nodes.includes(name)) return "node";
+  const isBarred = Object.keys(wanted.notLabels).some((key) => profile.labels[key] === wanted.notLabels[key]);
+  return isBarred || !hasLabels(profile.labels, wanted.labels) ? "labels" : null;
+}
+
+/** Why the node is not asked, or null. */
+export const ineligibility = (node: Candidate, wanted: Constraints): string | null => mismatch(node, wanted) ?? node.unavailable;
+
+/** `lost`: nothing is heard of the placement, and it may still run. `gone`: an operator has given up its box, which holds no lease. */
+export function presenceOf(world: World, { node, incarnation }: PlacementRow): "present" | "lost" | "gone" {
+  const row = world.get(agents, node)?.row;
+  if (row === undefined) return "gone";
+  if (row.incarnation !== incarnation) return row.handover === null ? "gone" : "lost";
+  if (row.left) return isGone(row) ? "gone" : "lost";
+  return row.revoked || row.contact === "lost" || isProven(world, node, incarnation) ? "lost" : "present";
+}

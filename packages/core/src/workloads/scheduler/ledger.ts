@@ -1,0 +1,94 @@
+/** What is reserved on nodes and by tenants: the rows' sums, and what one batch of auctions has added to them so far. */
+import type { Reason } from "../auction/reasons.ts";
+import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
+import { unitBytes } from "../bid/score.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { placements } from "../placement/state.ts";
+import { tenants } from "../tenant/state.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { jsonBytes } from "../spec/rules.ts";
+import type { Template } from "../spec/spec.ts";
+import type { Usage } from "./shapes.ts";
+
+export interface Account {
+  reserved: Reservation;
+  instances: number;
+}
+
+export function reservationOf(template: Template): Reservation {
+  const { cpuMillis, memoryBytes, diskBytes } = template.resources;
+  const balloonBytes = template.vm?.balloon === true ? memoryBytes : 0;
+  return { cpuMillis, memoryBytes, diskBytes, balloonBytes, units: Math.ceil(jsonBytes(template) / unitBytes) };
+}
+
+export const accountOf = (world: World, index: "node" | "tenant", key: string): Account => ({
+  reserved: plus(plus(noReservation, world.sumBy(placements, index, key)), world.sumBy(volumes, index, key)),
+  instances: world.countBy(placements, index, key),
+});
+
+/** The sum of these accounts, for readers. */
+export function usageOf(world: World, index: "node" | "tenant", keys: readonly string[]): Usage {
+  const accounts = keys.map((key) => accountOf(world, index, key));
+  const { cpuMillis, memoryBytes, diskBytes } = accounts.reduce((sum, { reserved }) => plus(sum, reserved), noReservation);
+  return { cpuMillis, memoryBytes, diskBytes, instances: accounts.reduce((sum, { instances }) => sum + instances, 0) };
+}
+
+export const charged = ({ reserved, instances }: Account, reservation: Reservation, times: 1 | -1 = 1): Account => ({
+  reserved: plus(reserved, reservation, times),
+  instances: instances + times,
+});
+
+/** Why the tenant may not hold this much, or null. */
+export function quotaExcess(world: World, tenant: string, { reserved, instances }: Account): Reason | null {
+  const quota = world.get(tenants, tenant)?.row.quota;
+  if (quota === undefined)
+    return { reason: "tenant", detail: `there is no tenant ${tenant}; to create it: aether tenant set ${tenant}` };
+  const dimensions = [
+    ["cpu", reserved.cpuMillis, quota.cpuMillis, (millis: number) => `${millis / 1_000} cores`],
+    ["memory", reserved.memoryBytes, quota.memoryBytes, bytesText],
+    ["disk", reserved.diskBytes, quota.diskBytes, bytesText],
+    ["instances", instances, quota.instances, String],
+  ] as const;
+  for (const [name, held, limit = Infinity, text] of dimensions)
+    if (held > limit) return { reason: `${name}-quota`, detail: `tenant ${tenant} would hold ${text(held)} of ${text(limit)}` };
+  return null;
+}
+
+export class Ledger {
+  readonly #world: World;
+  readonly #accounts = { node: new Map<string, Account>(), tenant: new Map<string, Account>() };
+  readonly #ports = new Set<string>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Always the same object, so whoever holds it sees later charges. */
+  account(index: "node" | "tenant", key: string): Account {
+    let account = this.#accounts[index].get(key);
+    if (account === undefined) this.#accounts[index].set(key, (account = accountOf(this.#world, index, key)));
+    return account;
+  }
+
+  charge(index: "node" | "tenant", key: string, reservation: Reservation, times: 1 | -1 = 1): void {
+    const account = this.account(index, key);
+    Object.assign(account, charged(account, reservation, times));
+  }
+
+  isPortTaken(node: string, port: string): boolean {
+    return this.#ports.has(`${node}:${port}`) || this.#world.countBy(placements, "port", `${node}:${port}`) > 0;
+  }
+
+  /** The proxy of an entrance would lose it to the instance at its next start. Routings are given by name. */
+  isEntrancePort(node: string, port: string): boolean {
+    const [settings, [number = "", protocol]] = [this.#world.get(entrances, node)?.row.settings, port.split("/")];
+    if (settings === undefined || protocol !== "tcp") return false;
+    return [settings.httpPort, settings.httpsPort].includes(Number(number)) || this.#world.countBy("routing", "port", number) > 0;
+  }
+
+  takePort(node: string, port: string): void {
+    this.#ports.add(`${node}:${port}`);
+  }
+}

@@ -1,0 +1,79 @@
+/** Workloads that are releases of an application's service. The services' table is given by name, because their folder imports this one. */
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { RemoveWorkload, RestartWorkload } from "../workload/commands.ts";
+import { workloads } from "../workload/state.ts";
+import type { Workload } from "./instances.ts";
+
+type Owner = Stored<{ readonly application: string; readonly tenant: string | null }>;
+
+const serviceNamed = (world: World, name: string): Owner | undefined => world.get("app-service", name);
+
+/** A release that has outlived its service is an ordinary workload. */
+export const ownerOf = (world: World, { row: { spec } }: Workload): Owner | undefined =>
+  spec.service === undefined ? undefined : serviceNamed(world, spec.service);
+
+/** A job that has left its blueprint, or outlived its application, is an ordinary workload. */
+function applicationOf(world: World, { row: { spec, wanted } }: Workload): Owner | undefined {
+  if (spec.application === undefined || isRemoved(wanted)) return undefined;
+  const [owner] = world.by<Owner["row"]>("app-service", "application", spec.application);
+  return owner?.row.tenant === (spec.tenant ?? null) ? owner : undefined;
+}
+
+/** The service would undo any other command at once. */
+export function ownerRefusal(world: World, workload: Workload, command: string): Rejection | null {
+  if (command === RemoveWorkload.type && applicationOf(world, workload) !== undefined)
+    return reject(
+      "conflict",
+      `job ${workload.id} belongs to the application ${workload.row.spec.application}`,
+      `take it out of the blueprint, then: aether deploy FILE; to pause it: aether workload stop ${workload.id}`,
+    );
+  const owner = ownerOf(world, workload);
+  const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
+  if (owner === undefined || isHarmless) return null;
+  const hint = `use: aether app scale ${owner.id} --instances N, aether app rollback ${owner.id}, or aether app remove ${owner.id}`;
+  return reject("conflict", `workload ${workload.id} belongs to the application ${owner.row.application}`, hint);
+}
+
+/** For a spec that a person declares. */
+export function claimRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+  if (spec.service !== undefined)
+    return reject("invalid", "only a deployment makes a workload of a service", "leave service out of the spec");
+  if ((spec.application ?? spec.before) !== undefined)
+    return reject("invalid", "only a deployment makes a job of an application", "leave application and before out of the spec");
+  const workload = world.get(workloads, id);
+  const owner = (workload && (ownerOf(world, workload) ?? applicationOf(world, workload))) ?? serviceNamed(world, id);
+  if (owner === undefined) return null;
+  if (!sees(actor, owner.row.tenant)) return reject("conflict", `the name ${id} is taken`, "choose another with --name");
+  return reject(
+    "conflict",
+    `${id} belongs to the application ${owner.row.application}`,
+    "change its blueprint, then: aether deploy FILE",
+  );
+}
+
+/** The names of those that the caller may see. */
+export const servicesOfApplication = (world: World, caller: Pick<Identity, "name">, application: string): readonly string[] =>
+  world
+    .by<Owner["row"]>("app-service", "application", application)
+    .flatMap(({ id, row }) => (sees(caller, row.tenant) ? [id] : []))
+    .toSorted();
+
+/** For somebody who gives the name of a service or an application where a workload's is wanted. */
+export function serviceHint(world: World, caller: Identity, name: string): Rejection | undefined {
+  const owner = serviceNamed(world, name);
+  if (owner === undefined || !sees(caller, owner.row.tenant)) {
+    const names = servicesOfApplication(world, caller, name).join(", ");
+    return names === "" ? undefined : reject("not_found", `${name} is an application`, `name one of its services: ${names}`);
+  }
+  const releases = world.by(workloads, "service", name).flatMap(({ id, row }) => (row.wanted === "running" ? [id] : []));
+  return reject(
+    "not_found",
+    `${name} is a service, and runs as ${releases.join(" and ") || "no workload"}`,
+    "give a workload's name; see: aether app list",
+  );
+}

@@ -1,0 +1,265 @@
+/** Compares a workload with its placements: what to stop and restart, and which instances need a node (docs/internals/workloads.md). */
+import { AuctionClosed } from "../auction/events.ts";
+import { auctions } from "../auction/state.ts";
+import { generations, isSettled } from "../../cluster/generation/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { cutOffChooser, isChoiceOutdated } from "../placement/cut-off.ts";
+import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
+import { isActive, isServing, placements, type Placement } from "../placement/state.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
+import { mustStopForRestore } from "../../storage/job/state.ts";
+import { volumes, volumesOf } from "../../storage/volume/state.ts";
+import { hasCheck } from "../spec/checks.ts";
+import { isShared, stemsOf } from "../spec/storage.ts";
+import { wantsInstances, workloads } from "../workload/state.ts";
+import { cleanUp } from "./clean-up.ts";
+import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
+import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
+import { accountOf, charged, quotaExcess } from "./ledger.ts";
+import { ownerOf } from "./owned.ts";
+import { rivalOf } from "./rival.ts";
+import { advanceRun } from "./runs.ts";
+import { vacancyOf, type Obstacle, type Vacancy } from "./vacancy.ts";
+
+export interface Plan {
+  readonly instances: readonly Instance[];
+  /** Any first part of them may be written without the rest. */
+  readonly events: readonly DomainEvent[];
+  /** Orders for instances that have traffic. Their service takes them out of its routing, and writes each when it is drained. */
+  readonly afterDrain: readonly DomainEvent[];
+  readonly vacancies: readonly Vacancy[];
+  /** One for each instance that needs a node and cannot be auctioned. */
+  readonly obstacles: readonly Obstacle[];
+  /** When an update may go on, although nothing has happened. */
+  readonly againAt?: number | undefined;
+}
+
+/** Without a health check, a revision that crashes is ready for a moment after each start. */
+const provenMs = 2_000;
+
+/** Nothing wakes a workload when the instances of another have left a node. */
+const clientsPollMs = 1_000;
+
+/** Reasons for a failed auction that the next one may not have. */
+const passing: ReadonlySet<string> = new Set(["late", "not-asked", "preemption"]);
+
+const unsettled: Obstacle = {
+  reason: "agents",
+  detail: "no agent has joined, or not all have reported since a recovery; see aether cluster status",
+};
+
+export function planOf(world: World, workload: Workload, now: number): Plan {
+  const instances = instancesOf(world, workload);
+  const planner = new Planner(world, workload, instances, now);
+  for (const instance of instances) planner.steer(instance);
+  const { events, vacancies, obstacles, takeDowns } = planner;
+  const afterDrain = drainedFirst(world, workload, instances, takeDowns);
+  events.push(...takeDowns.filter((order) => !afterDrain.includes(order)));
+  if (!isSettled(world)) {
+    // Where there never was an agent, nothing can be running.
+    const isUnplaced = world.count(generations) === 0;
+    return {
+      instances,
+      events: isUnplaced ? cleanUp(world, workload, instances, now) : [],
+      afterDrain: [],
+      vacancies: [],
+      obstacles: [...obstacles, ...vacancies.map(() => unsettled)],
+    };
+  }
+  if (vacancies.length === 0 && world.get(auctions, workload.id) !== undefined) events.push(AuctionClosed.of(workload.id, {}));
+  return {
+    instances,
+    events: [...events, ...advanceRun(workload, instances, now), ...cleanUp(world, workload, instances, now)],
+    afterDrain,
+    vacancies,
+    obstacles,
+    againAt: planner.againAt,
+  };
+}
+
+/** Not if no other instance would serve: the drain would only lengthen the outage. Routings are given by name, as services are. */
+function drainedFirst(
+  world: World,
+  workload: Workload,
+  instances: readonly Instance[],
+  orders: readonly DomainEvent[],
+): readonly DomainEvent[] {
+  const service = orders.length === 0 ? undefined : ownerOf(world, workload);
+  if (service === undefined || world.get("routing", service.id) === undefined) return [];
+  const ready = new Set(instances.flatMap(({ active }) => active.filter((each) => isReady(world, each)).map(({ id }) => id)));
+  const ofReady = orders.filter(({ id }) => ready.has(id));
+  return ofReady.length < ready.size ? ofReady : [];
+}
+
+class Planner {
+  readonly events: DomainEvent[] = [];
+  /** Orders that stop or restart an instance which is still wanted. */
+  readonly takeDowns: DomainEvent[] = [];
+  readonly vacancies: Vacancy[] = [];
+  readonly obstacles: Obstacle[] = [];
+  againAt: number | undefined;
+  readonly #world: World;
+  readonly #workload: Workload;
+  readonly #now: number;
+  readonly #down: readonly Instance[];
+  /** How many more ready instances may go down, and how many more may get a second placement. */
+  #budget: number;
+  #surge: number;
+  /** The instances that are ready, without those that this plan takes down. */
+  #serving: number;
+  #whenCutOff: ReturnType<typeof cutOffChooser> | undefined;
+
+  constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
+    [this.#world, this.#workload, this.#now] = [world, workload, now];
+    const { type, maxUnavailable } = workload.row.spec;
+    this.#down = type === "job" ? [] : instances.filter((each) => this.#isDown(each));
+    this.#budget = type === "job" ? Infinity : maxUnavailable - this.#down.length;
+    const unproven = this.#unprovenUntil(instances);
+    this.#budget -= unproven.length;
+    // The end of a volume with another name does not wake the workload that waits for it.
+    const isPurging =
+      workload.row.wanted === "purged" && world.by(volumes, "workload", workload.id).some(({ row }) => row.workload);
+    this.againAt = isPurging ? now + provenMs : unproven.length === 0 ? undefined : Math.min(...unproven);
+    this.#surge = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
+    this.#serving = instances.filter(({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each))).length;
+  }
+
+  /** A recovery can bring back a placement from before its volume went elsewhere. */
+  #mayHaveStaleData({ row }: Placement, slot: string): boolean {
+    const [world, { id, row: workload }] = [this.#world, this.#workload];
+    const data = isInherited(world, row.placed.index) ? volumesOf(world, id, slot, workload.spec.template.volumes) : [];
+    return data.some((volume) => rivalOf(world, volume) !== undefined);
+  }
+
+  steer(instance: Instance): void {
+    const [current, ...older] = instance.active;
+    if (!instance.inSpec || !wantsInstances(this.#workload.row))
+      return instance.active.forEach((each) => this.#stop(each, "unwanted"));
+    const stems =
+      current?.row.exclusive === true ? stemsOf(this.#workload.id, instance.slot, this.#workload.row.spec.template.volumes) : [];
+    if (current !== undefined && stems.some((stem) => mustStopForRestore(this.#world, stem)))
+      return this.#stop(current, "updated");
+    if (current !== undefined && this.#mayHaveStaleData(current, instance.slot)) return this.#stop(current, "replaced");
+    // A move has failed. The instance has not finished, because its old placement still runs.
+    if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
+    if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);
+    // A service stops its own, when the proxies have drained them.
+    if (isReady(this.#world, current) && ownerOf(this.#world, this.#workload) === undefined)
+      for (const each of older) this.#stop(each, "replaced");
+    // One that has ceased to serve has nothing to hand over, and its successor may be unready for the same cause until the drain ends.
+    else if (!isReady(this.#world, current))
+      for (const each of older) if (this.#isDraining(each) && !isServing(each.row)) this.#stop(each, "moved");
+
+    const { spec, revision, run } = this.#workload.row;
+    const isBehind = current.row.run !== run;
+    if (isBehind && (current.row.revision !== revision || this.#hasOutdatedChoice(current))) {
+      if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
+    } else if (isBehind && this.#startsSuccessorFirst(current)) {
+      if (older.length === 0) this.#open(instance);
+    } else if (isBehind) {
+      if (this.#mayTakeDown(current)) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));
+    } else if (spec.type === "service" && this.#mustLeave(current)) {
+      if (older.length === 0 && mayOverlap(this.#world, current)) {
+        if (this.#surge-- > 0) this.#open(instance);
+      } else if (this.#outstaysClients(current)) this.againAt = Math.min(this.againAt ?? Infinity, this.#now + clientsPollMs);
+      else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved", this.takeDowns);
+    }
+  }
+
+  /** An instance that never had a node does not count, nor does one that is bound to a silent node: they would hold up every update. */
+  #isDown({ slot, inSpec, placements: all, active, finished }: Instance): boolean {
+    if (!inSpec || all.length === 0 || finished?.row.ended === "succeeded") return false;
+    if (active.some((each) => isReady(this.#world, each))) return false;
+    if (active.some(({ row }) => row.stay === true && presenceOf(this.#world, row) === "lost")) return false;
+    return this.#workload.row.spec.type !== "daemon" || candidateOf(this.#world, slot)?.unavailable === null;
+  }
+
+  /** During an update: for each new instance that has only just started, when it stops counting as down. */
+  #unprovenUntil(instances: readonly Instance[]): readonly number[] {
+    const { revision, spec } = this.#workload.row;
+    const current = instances.flatMap(({ active }) => active.slice(0, 1));
+    if (hasCheck(spec.template) || current.every(({ row }) => row.revision === revision)) return [];
+    const started = current.filter((each) => each.row.revision === revision && isReady(this.#world, each));
+    return started.map(({ row }) => row.since + provenMs).filter((until) => until > this.#now);
+  }
+
+  /** Instances that wait for their volumes on a draining node come back only after the drain, so they must not hold it up. */
+  #goesDownWithNode(placement: Placement): boolean {
+    if (this.#down.length === 0 || !this.#isDraining(placement)) return false;
+    return this.#down.every(({ slot }) => this.#hasDataOn(placement.row.node, slot));
+  }
+
+  /**
+   * A used service whose data is on a draining node stops when the clients there have left: without it their successors never become
+   * ready, and their jobs never end. All that use any service count, since they may need this one through another. Exclusive services
+   * do not count, so none waits for another that waits.
+   */
+  #outstaysClients(placement: Placement): boolean {
+    const [world, { node, slot }] = [this.#world, placement.row];
+    if (!this.#isDraining(placement) || !isReady(world, placement) || !this.#hasDataOn(node, slot)) return false;
+    if (world.countBy(workloads, "uses", this.#workload.row.spec.service ?? this.#workload.id) === 0) return false;
+    return world.by(placements, "node", node).some(({ row }) => {
+      const needsService = row.workloadType === "job" || (row.workloadType === "service" && row.exclusive !== true);
+      return needsService && isActive(row) && (world.get(workloads, row.workload)?.row.spec.template.uses?.length ?? 0) > 0;
+    });
+  }
+
+  #isDraining({ row }: Placement): boolean {
+    return candidateOf(this.#world, row.node)?.unavailable === "duty";
+  }
+
+  #hasDataOn(node: string, slot: string): boolean {
+    const claimed = volumesOf(this.#world, this.#workload.id, slot, this.#workload.row.spec.template.volumes);
+    return claimed.some(({ row }) => !isShared(row.driver) && row.node === node);
+  }
+
+  /** A placement keeps what it does when it is cut off, so a restart that is to change that makes a new one. */
+  #hasOutdatedChoice({ row }: Placement): boolean {
+    return isChoiceOutdated(row, (this.#whenCutOff ??= cutOffChooser(this.#world, this.#workload)));
+  }
+
+  #mayTakeDown(placement: Placement): boolean {
+    if (!isReady(this.#world, placement)) return true;
+    if (this.#budget-- <= 0) return false;
+    this.#serving--;
+    return true;
+  }
+
+  /** A release's last ready instance is restarted by a second placement, as if it moved, unless no node takes one. A fixed port keeps its node. */
+  #startsSuccessorFirst(placement: Placement): boolean {
+    const { id, row } = this.#workload;
+    if (this.#serving > 1 || this.#budget <= 0 || row.spec.type !== "service") return false;
+    if (row.spec.template.ports.length === 0 || placement.row.ports !== undefined) return false;
+    const isTurnedDown = this.#world.get(auctions, id)?.row.reasons.every(({ reason }) => !passing.has(reason)) === true;
+    return !isTurnedDown && ownerOf(this.#world, this.#workload) !== undefined && mayOverlap(this.#world, placement);
+  }
+
+  #mustLeave({ row }: Placement): boolean {
+    const node = candidateOf(this.#world, row.node);
+    return (
+      row.moving ||
+      node === undefined ||
+      node.unavailable === "duty" ||
+      mismatch(node, this.#workload.row.spec.constraints) !== null
+    );
+  }
+
+  #open(instance: Instance): void {
+    const found = instance.finished === undefined ? vacancyOf(this.#world, this.#workload, instance, this.#now) : null;
+    if (found === null) return;
+    if ("slot" in found) this.vacancies.push(found);
+    else this.obstacles.push(found);
+  }
+
+  #stop({ id }: Placement, reason: StopReason, orders = this.events): void {
+    orders.push(PlacementStopOrdered.of(id, { reason }));
+  }
+}
+
+/** One that does not serve has nothing to hand over. */
+export function mayOverlap(world: World, placement: Placement): boolean {
+  const { exclusive, tenant, reservation } = placement.row;
+  if (exclusive === true || !isReady(world, placement)) return false;
+  return tenant === undefined || quotaExcess(world, tenant, charged(accountOf(world, "tenant", tenant), reservation)) === null;
+}

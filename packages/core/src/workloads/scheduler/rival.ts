@@ -1,0 +1,43 @@
+/** After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/volumes.md). */
+import { agents } from "../../cluster/agent/state.ts";
+import { currentGeneration } from "../../cluster/generation/state.ts";
+import { compareEpochs, type Epoch } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { writerOf, type Volume } from "../../storage/volume/state.ts";
+import { isShared } from "../spec/storage.ts";
+import { workloads } from "../workload/state.ts";
+import { candidateOf, mismatch } from "./eligibility.ts";
+
+export interface Rival {
+  readonly node: string;
+  readonly epoch: Epoch;
+}
+
+/**
+ * Another node that says it got the volume later than the row knows, before this generation. A person decides, because the note may be of an
+ * earlier volume of this id. A node that could not run the workload is not heard: it could otherwise stop any instance.
+ */
+export function rivalOf(world: World, volume: Volume): Rival | undefined {
+  const { id, row } = volume;
+  const claimants = world.by(agents, "promoted", id);
+  if (claimants.length === 0 || row.wanted !== "kept" || isShared(row.driver)) return undefined;
+  const [generation, spec] = [currentGeneration(world)?.generation ?? 1, world.get(workloads, writerOf(volume))?.row.spec];
+  const couldRun = (node: string): boolean => {
+    const candidate = candidateOf(world, node);
+    return candidate !== undefined && (spec === undefined || mismatch(candidate, spec.constraints) === null);
+  };
+  const [latest] = claimants
+    .flatMap(({ id: node, row: { report } }): Rival[] => {
+      const note = report?.state.promotions?.find((each) => each.volume === id);
+      const counts = note !== undefined && (node === row.node || (note.generation < generation && couldRun(node)));
+      return counts ? [{ node, epoch: { generation: note.generation, index: note.index } }] : [];
+    })
+    .toSorted((a, b) => compareEpochs(b.epoch, a.epoch) || Number(b.node === row.node) - Number(a.node === row.node));
+  const isNews = latest !== undefined && (row.promoted === null || compareEpochs(latest.epoch, row.promoted.epoch) > 0);
+  return generation > 1 && isNews && latest.node !== row.node ? latest : undefined;
+}
+
+export const rivalText = ({ id, row }: Volume, { node }: Rival): string =>
+  `the recovered records have ${id} on ${row.node}, but ${node} says that it took the volume over later`;
+
+export const choiceCommand = (id: string, { node }: Rival): string => `aether volume choose ${id} ${node}`;

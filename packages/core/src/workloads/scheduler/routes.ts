@@ -1,0 +1,191 @@
+/** The routes of workloads, placements and volumes. */
+import * as Schema from "effect/Schema";
+import type { Command } from "../../kernel/command.ts";
+import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import { MovePlacement } from "../placement/commands.ts";
+import { placements } from "../placement/state.ts";
+import { ChooseVolumeNode, DeleteVolume, PromoteVolume } from "../../storage/volume/commands.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { Resources, WorkloadSpec } from "../spec/spec.ts";
+import * as commands from "../workload/commands.ts";
+import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { accountOf } from "./ledger.ts";
+import { serviceHint } from "./owned.ts";
+import { InstanceShown, VolumeShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
+import { showVolume } from "./show-volume.ts";
+import { showInstance, showWorkload, summaryOf } from "./show.ts";
+import { InstanceUsageShown } from "./usage.ts";
+import { visibleWorkload } from "./visibility.ts";
+import { noWorkload } from "./workload-rules.ts";
+
+export const WorkloadsAnswer = named(
+  "Workloads",
+  Schema.Struct({ index: Count, workloads: Schema.Array(WorkloadSummary), ...nextPage }),
+);
+export const NodeInstances = named(
+  "NodeInstances",
+  Schema.Struct({ instances: Schema.Array(InstanceShown), reserved: Resources }),
+);
+
+const params = { name: Schema.String };
+const write = { method: "POST", roles: ["operator"], success: Written } as const;
+
+const verb = (word: string, summary: string, command: { unparsed(id: string, fields: object): Command }) =>
+  route({
+    ...write,
+    path: `/v1/workloads/{name}/${word}`,
+    tenants: "own",
+    summary,
+    params,
+    command: (_world, request) => command.unparsed(request.params.name, {}),
+  });
+
+export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.", {
+  list: route({
+    method: "GET",
+    path: "/v1/workloads",
+    roles: readers,
+    tenants: "own",
+    summary: "The workloads",
+    description:
+      "Sorted by name; each is at least as new as `index`. `removed=true` includes removed ones. `next` is the `after` of the next page.",
+    query: { ...listQuery, removed: Schema.optionalKey(TrueOrFalse), tenant: Schema.optionalKey(Schema.String) },
+    success: WorkloadsAnswer,
+    list: {
+      name: "workloads",
+      tables: [workloads],
+      show: (_rows, id, { query: { removed, tenant }, now, caller }, world) => {
+        const workload = visibleWorkload(world, caller, id);
+        if (workload === undefined || (tenant !== undefined && workload.row.spec.tenant !== tenant)) return undefined;
+        return isRemoved(workload.row.wanted) && removed !== "true" ? undefined : summaryOf(world, workload, now);
+      },
+    },
+  }),
+  states: route({
+    method: "GET",
+    path: "/v1/workload-states",
+    roles: readers,
+    summary: "How many workloads are in each state",
+    description: "As this member has them, without a quorum. Removed ones are not counted.",
+    success: named("WorkloadStates", Schema.Struct({ states: Schema.Record(Schema.String, Count) })),
+  }),
+  usage: route({
+    method: "GET",
+    path: "/v1/instance-usage",
+    roles: readers,
+    tenants: "own",
+    summary: "The CPU, memory and disk that instances use now",
+    description:
+      "`workload` may be a service. `usage` is null unless the instance runs, and its agent is of 0.6.0 or later and answers.",
+    query: { workload: Schema.optionalKey(Schema.String), node: Schema.optionalKey(Schema.String) },
+    success: named("InstanceUsages", Schema.Struct({ instances: Schema.Array(InstanceUsageShown) })),
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/workloads/{name}",
+    roles: readers,
+    tenants: "own",
+    summary: "One workload with its instances",
+    params,
+    query: consistency,
+    success: WorkloadShown,
+    etag: true,
+    read: (world, { params: { name }, now, caller }) => {
+      const workload = visibleWorkload(world, caller, name);
+      return workload === undefined ? (serviceHint(world, caller, name) ?? noWorkload(name)) : showWorkload(world, workload, now);
+    },
+  }),
+  declare: route({
+    ...write,
+    method: "PUT",
+    path: "/v1/workloads/{name}",
+    tenants: "own",
+    summary: "Create or update a workload, and run it",
+    params,
+    payload: Schema.Struct({ spec: WorkloadSpec }),
+    command: (_world, request) => commands.DeclareWorkload.unparsed(request.params.name, request.payload),
+  }),
+  stop: verb("stop", "Stop its instances and free their reservations", commands.StopWorkload),
+  start: verb("start", "Run a stopped workload, or finished instances, again", commands.StartWorkload),
+  restart: verb("restart", "Restart its instances in place; run a scheduled job now", commands.RestartWorkload),
+  recover: verb("recover", "Bring back a removed workload, stopped", commands.RecoverWorkload),
+  remove: route({
+    ...write,
+    path: "/v1/workloads/{name}/remove",
+    tenants: "own",
+    summary: "Remove a workload; with `purge`, for good",
+    params,
+    payload: Schema.Struct(commands.removeFields),
+    command: (_world, request) => commands.RemoveWorkload.unparsed(request.params.name, request.payload),
+  }),
+  onNode: route({
+    method: "GET",
+    path: "/v1/nodes/{name}/instances",
+    roles: readers,
+    summary: "The instances that hold a reservation on a node",
+    params,
+    query: consistency,
+    success: NodeInstances,
+    read: (world, { params: { name } }) => {
+      const { cpuMillis, memoryBytes, diskBytes } = accountOf(world, "node", name).reserved;
+      return {
+        instances: world.by(placements, "node", name).map((each) => showInstance(world, each)),
+        reserved: { cpuMillis, memoryBytes, diskBytes },
+      };
+    },
+  }),
+  move: route({
+    ...write,
+    path: "/v1/placements/{id}/move",
+    summary: "Auction an instance among the other nodes",
+    params: { id: Schema.String },
+    command: (_world, request) => MovePlacement.unparsed(request.params.id, {}),
+  }),
+  volumes: route({
+    method: "GET",
+    path: "/v1/volumes",
+    roles: readers,
+    tenants: "own",
+    summary: "The volumes",
+    query: listQuery,
+    success: named("Volumes", Schema.Struct({ index: Count, volumes: Schema.Array(VolumeShown), ...nextPage })),
+    list: {
+      name: "volumes",
+      tables: [volumes],
+      show: (rows, id, { caller, now }, world): VolumeShown | undefined => {
+        const volume = rows.get(volumes, id);
+        return volume !== undefined && sees(caller, volume.row.tenant) ? showVolume(world, volume, now) : undefined;
+      },
+    },
+  }),
+  promoteVolume: route({
+    ...write,
+    path: "/v1/volumes/{id}/promote",
+    tenants: "own",
+    summary: "Make a volume's replica its primary",
+    description: "Refused unless the primary is fenced, and at most `maxLossMs` of writes are lost.",
+    params: { id: Schema.String },
+    payload: Schema.Struct({ maxLossMs: Count }),
+    command: (_world, request) => PromoteVolume.unparsed(request.params.id, request.payload),
+  }),
+  chooseVolumeNode: route({
+    ...write,
+    path: "/v1/volumes/{id}/choose",
+    summary: "Say which node has a volume's data, where a recovery has left two",
+    params: { id: Schema.String },
+    payload: Schema.Struct({ node: Schema.String }),
+    command: (_world, request) => ChooseVolumeNode.unparsed(request.params.id, request.payload),
+  }),
+  deleteVolume: route({
+    ...write,
+    method: "DELETE",
+    path: "/v1/volumes/{id}",
+    tenants: "own",
+    summary: "Delete a volume and its data",
+    params: { id: Schema.String },
+    command: (_world, request) => DeleteVolume.unparsed(request.params.id, {}),
+  }),
+});

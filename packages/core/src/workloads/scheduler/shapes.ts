@@ -1,0 +1,147 @@
+/** Workloads as the API shows them. */
+import * as Schema from "effect/Schema";
+import { Tally } from "../auction/events.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { Exit, Health } from "../placement/report.ts";
+import { phases } from "../placement/transitions.ts";
+import { Kind, WorkloadSpec, WorkloadType } from "../spec/spec.ts";
+
+const Text = Schema.String;
+const TextOrNull = Schema.NullOr(Text);
+
+export const InstanceShown = named(
+  "WorkloadInstance",
+  Schema.Struct({
+    /** "web.0". While an instance moves, two placements have its name. */
+    name: Text,
+    placement: Text,
+    workload: Text,
+    node: Text,
+    /** `placed`: no receipt yet. `unknown`: its node is lost. `abandoned`: its node is gone without a receipt. */
+    state: Schema.Literals(["placed", ...phases, "unknown", "abandoned", "fenced"]),
+    health: Health,
+    ready: Schema.Boolean,
+    /** Of its first port: a URL for http and https, else "host:port". */
+    address: TextOrNull,
+    addresses: Schema.Record(Text, Text),
+    revision: Count,
+    run: Count,
+    restarts: Count,
+    exit: Schema.NullOr(Exit),
+    message: Text,
+    unenforced: Schema.Array(Text),
+    /** Of a singleton that has not ended: what it does without members, and what it would do after a restart if that differs. */
+    whenCutOff: Schema.optionalKey(Schema.Literals(["stop", "run"])),
+    whenCutOffAfterRestart: Schema.optionalKey(Schema.Literals(["stop", "run"])),
+    auction: Text,
+    placedAt: Count,
+    /** When its state last changed. */
+    since: Count,
+  }),
+);
+export type InstanceShown = typeof InstanceShown.Type;
+
+export const Waiting = Schema.Struct({
+  instances: Count,
+  /** `text` is for people: "memory: 3 nodes short by 1.2 GiB". */
+  reasons: Schema.Array(Schema.Struct({ ...Tally.fields, text: Text })),
+  /** The auction that found these reasons. */
+  auction: TextOrNull,
+  /** When it is tried again, in words. */
+  retry: Text,
+});
+export type Waiting = typeof Waiting.Type;
+
+const summary = {
+  name: Text,
+  /**
+   * `running`: all instances are ready, on this revision and run. `starting`: on the way there. `degraded`: one restarts, has failed or is
+   * unknown. `waiting`: one has no node. `scheduled`: a job between two due times.
+   */
+  state: Schema.Literals([
+    "starting",
+    "running",
+    "degraded",
+    "waiting",
+    "scheduled",
+    "succeeded",
+    "failed",
+    "stopping",
+    "stopped",
+    "removed",
+  ]),
+  kind: Kind,
+  type: WorkloadType,
+  tenant: TextOrNull,
+  labels: Schema.Record(Text, Text),
+  /** Both of the first instance. */
+  node: TextOrNull,
+  address: TextOrNull,
+  ready: Count,
+  desired: Count,
+  revision: Count,
+  run: Count,
+  /** Of a job's last run; null until that has ended. */
+  outcome: Schema.NullOr(Schema.Literals(["succeeded", "failed"])),
+  nextRunAt: Schema.NullOr(Count),
+  /** A due time that has passed while the run before has not ended. */
+  overdueSince: Schema.optionalKey(Count),
+  /** When an operator last changed it. */
+  since: Count,
+  waiting: Schema.NullOr(Waiting),
+};
+
+export const WorkloadSummary = named("WorkloadSummary", Schema.Struct(summary));
+export type WorkloadSummary = typeof WorkloadSummary.Type;
+
+const volume = { id: Text, node: Text, driver: Text, sizeBytes: Count, deleting: Schema.Boolean };
+
+export const WorkloadShown = named(
+  "Workload",
+  Schema.Struct({
+    ...summary,
+    version: Count,
+    spec: WorkloadSpec,
+    /** Those that hold a reservation, and those that have finished this run. */
+    instances: Schema.Array(InstanceShown),
+    /** Other placements that have ended, newest first. Their nodes still have their logs. */
+    earlier: Schema.Array(InstanceShown),
+    volumes: Schema.Array(Schema.Struct(volume)),
+  }),
+);
+export type WorkloadShown = typeof WorkloadShown.Type;
+
+export const Usage = named("Usage", Schema.Struct({ cpuMillis: Count, memoryBytes: Count, diskBytes: Count, instances: Count }));
+export type Usage = typeof Usage.Type;
+
+const ReplicationShown = Schema.Struct({
+  everyMs: Schema.NullOr(Count),
+  maxLossMs: Schema.NullOr(Count),
+  node: TextOrNull,
+  /** These three are null until the replica has a copy. */
+  asOf: Schema.NullOr(Count),
+  bytes: Schema.NullOr(Count),
+  lossMs: Schema.NullOr(Count),
+  fault: TextOrNull,
+  promotable: Schema.Boolean,
+  promoting: Schema.Boolean,
+});
+
+export const VolumeShown = named(
+  "Volume",
+  Schema.Struct({
+    ...volume,
+    tenant: TextOrNull,
+    inUse: Schema.Boolean,
+    replication: Schema.NullOr(ReplicationShown),
+    promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
+    leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
+    location: Schema.optionalKey(Text),
+    /** A node that may have newer data than `node`, after a recovery. */
+    rival: Schema.optionalKey(Text),
+    /** Its writer, and the placements that read it. */
+    workload: Schema.optionalKey(Text),
+    readers: Schema.optionalKey(Schema.Array(Text)),
+  }),
+);
+export type VolumeShown = typeof VolumeShown.Type;

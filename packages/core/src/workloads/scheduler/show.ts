@@ -1,0 +1,190 @@
+/** A workload's state for readers, derived from its row, its placements and their nodes. */
+import { auctionId } from "../auction/events.ts";
+import { Tallies, tallyText } from "../auction/reasons.ts";
+import { auctions } from "../auction/state.ts";
+import { progressOf } from "../../fencing/fence/progress.ts";
+import type { World } from "../../kernel/world.ts";
+import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/cut-off.ts";
+import type { StopReason } from "../placement/events.ts";
+import type { Placement, PlacementRow } from "../placement/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { presenceOf } from "./eligibility.ts";
+import { isReady, type Workload } from "./instances.ts";
+import { planOf, type Plan } from "./plan.ts";
+import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
+
+/** What the rows do not show may change too: a node's load, its programs, its temperature. */
+export const retryMs = 15_000;
+
+export function showWorkload(world: World, workload: Workload, now: number): WorkloadShown {
+  const plan = planOf(world, workload, now);
+  const [current, choose] = [new Set(currentOf(plan)), cutOffChooser(world, workload)];
+  const earlier = plan.instances.flatMap(({ placements }) => placements.filter((each) => !current.has(each)));
+  return {
+    ...summaryOf(world, workload, now, plan),
+    version: workload.version,
+    spec: workload.row.spec,
+    instances: Array.from(current, (each) => ({ ...showInstance(world, each), ...showCutOff(each.row, choose) })),
+    earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((each) => showInstance(world, each)),
+    volumes: world.by(volumes, "workload", workload.id).map(({ id, row: { node, driver, sizeBytes, wanted } }) => ({
+      id,
+      node,
+      driver,
+      sizeBytes,
+      deleting: wanted === "deleted",
+    })),
+  };
+}
+
+function showCutOff(row: PlacementRow, choose: ReturnType<typeof cutOffChooser>): Partial<InstanceShown> {
+  if (row.singleton !== true || row.ended !== null) return {};
+  const [now, other] = stopsWhenCutOff(row) ? (["stop", "run"] as const) : (["run", "stop"] as const);
+  return { whenCutOff: now, ...(isChoiceOutdated(row, choose) && { whenCutOffAfterRestart: other }) };
+}
+
+export function summaryOf(world: World, workload: Workload, now: number, plan = planOf(world, workload, now)): WorkloadSummary {
+  const { spec, revision, run, outcome, nextRunAt, since } = workload.row;
+  const current = currentOf(plan);
+  const first = current.find((each) => isReady(world, each)) ?? current[0];
+  const waiting = waitingOf(world, workload, plan, now);
+  const overdue = overdueSince(workload.row, now);
+  return {
+    name: workload.id,
+    state: waiting === null ? stateOf(world, workload, plan) : "waiting",
+    kind: spec.template.kind,
+    type: spec.type,
+    tenant: spec.tenant ?? null,
+    labels: spec.labels,
+    node: first?.row.node ?? null,
+    address: first === undefined ? null : showInstance(world, first).address,
+    ready: plan.instances.filter(({ active }) => active.some((each) => isReady(world, each))).length,
+    desired: wantsInstances(workload.row) ? plan.instances.filter(({ inSpec }) => inSpec).length : 0,
+    revision,
+    run,
+    outcome,
+    nextRunAt,
+    ...(overdue !== undefined && { overdueSince: overdue }),
+    since,
+    waiting,
+  };
+}
+
+/** Yields after each workload, and the world may change then. */
+export function* countStates(world: World, now: number): Generator<void, Record<string, number>, undefined> {
+  const counts: Record<string, number> = {};
+  for (const id of Array.from(world.all(workloads), (each) => each.id)) {
+    const workload = world.get(workloads, id);
+    if (workload === undefined || isRemoved(workload.row.wanted)) continue;
+    const plan = planOf(world, workload, now);
+    const state = waitingOf(world, workload, plan, now) === null ? stateOf(world, workload, plan) : "waiting";
+    counts[state] = (counts[state] ?? 0) + 1;
+    yield;
+  }
+  return counts;
+}
+
+const stopTexts: Readonly<Record<StopReason, string>> = {
+  unwanted: "",
+  updated: "makes way for a new revision",
+  moved: "leaves this node",
+  replaced: "replaced on another node",
+  preempted: "preempted by a workload of higher priority",
+};
+
+export function showInstance(world: World, placement: Placement): InstanceShown {
+  const { id, row } = placement;
+  const { workload, node, revision, run, placed, since, stop } = row;
+  const { health = "unknown", restarts = 0, exit = null, message = "", unenforced = [] } = row.report?.state ?? {};
+  const [state, addresses] = [phaseOf(world, row), addressesOf(world, row)];
+  return {
+    name: `${workload}.${row.slot}`,
+    placement: id,
+    workload,
+    node,
+    state,
+    health: state === "unknown" ? state : health,
+    ready: isReady(world, placement),
+    address: Object.values(addresses)[0] ?? null,
+    addresses,
+    revision,
+    run,
+    restarts,
+    exit,
+    message: nodeText(world, row, state) ?? ((stop !== null && stopTexts[stop]) || message),
+    unenforced,
+    auction: auctionId(placed.index, row.n),
+    placedAt: placed.at,
+    since,
+  };
+}
+
+/** What happens to its node matters more than its own last word. */
+function nodeText(world: World, { node, ended }: PlacementRow, state: InstanceShown["state"]): string | undefined {
+  if (state === "unknown") return `node ${node} is lost`;
+  if (state === "fenced") return `node ${node} was proven off`;
+  const fence = ended === null ? progressOf(world, node) : undefined;
+  return fence === undefined || fence.waitsFor === null ? undefined : `fence of ${node}: ${fence.status}`;
+}
+
+const currentOf = ({ instances }: Plan): readonly Placement[] =>
+  instances.flatMap(({ placements, finished }) => placements.filter((each) => each.row.ended === null || each === finished));
+
+function phaseOf(world: World, row: PlacementRow): InstanceShown["state"] {
+  if (row.ended !== null) return row.ended;
+  if (presenceOf(world, row) !== "present") return "unknown";
+  if (row.stop !== null) return "stopping";
+  if (row.report === null) return "placed";
+  return row.report.state.run === row.run ? row.report.state.phase : "starting";
+}
+
+function addressesOf(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {
+  const owner = world.get(workloads, workload)?.row;
+  if (owner === undefined || ended !== null || report === null || report.state.host === "") return {};
+  const { host, ports } = report.state;
+  const entries = (templateAt(owner, revision)?.ports ?? []).flatMap(({ name, protocol }) => {
+    const port = ports.find((each) => each.name === name)?.port;
+    const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+    return port === undefined ? [] : [[name, protocol.startsWith("http") ? `${protocol}://${address}` : address] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+function stateOf(world: World, { row }: Workload, { instances, events, vacancies }: Plan): WorkloadSummary["state"] {
+  if (row.wanted !== "running") {
+    if (instances.some(({ placements }) => placements.some((each) => each.row.ended === null))) return "stopping";
+    return row.wanted === "stopped" ? "stopped" : "removed";
+  }
+  if (!wantsInstances(row)) return row.spec.schedule === undefined && row.outcome !== null ? row.outcome : "scheduled";
+  const states = instances.flatMap(({ inSpec, active: [current], finished }) => {
+    if (!inSpec) return [];
+    if (finished !== undefined) return finished.row.ended === "succeeded" ? "succeeded" : "failed";
+    if (current === undefined || current.row.run !== row.run) return "starting";
+    if (isReady(world, current)) return "running";
+    return ["restarting", "unknown"].includes(phaseOf(world, current.row)) ? "degraded" : "starting";
+  });
+  if (states.length > 0 && states.every((state) => state === "succeeded" || state === "failed"))
+    return states.includes("failed") ? "failed" : "succeeded";
+  if (states.includes("degraded") || states.includes("failed")) return "degraded";
+  const isChanging = vacancies.length > 0 || events.some(({ type }) => type === "PlacementStopOrdered");
+  return states.includes("starting") || isChanging ? "starting" : "running";
+}
+
+function waitingOf(world: World, { id, row }: Workload, { instances, vacancies, obstacles }: Plan, now: number): Waiting | null {
+  const failed = vacancies.length === 0 ? undefined : world.get(auctions, id)?.row;
+  const tallies = new Tallies(failed?.reasons);
+  for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);
+  if (row.spec.type === "daemon" && wantsInstances(row) && !instances.some(({ inSpec }) => inSpec))
+    tallies.add({ reason: "nodes", detail: "no node on duty matches" }, 0);
+  const reasons = tallies.list().map((tally) => ({ ...tally, text: tallyText(tally) }));
+  if (reasons.length === 0) return null;
+  const until = Math.min(...obstacles.map((each) => each.until ?? Infinity));
+  const unblocked = until < Infinity ? `in ${Math.ceil((until - now) / 1_000)} s` : "as soon as that changes";
+  return {
+    instances: obstacles.length + (failed === undefined ? 0 : vacancies.length),
+    reasons,
+    auction: failed?.auction ?? null,
+    retry: failed === undefined ? unblocked : `at once when capacity changes, and every ${retryMs / 1_000} s`,
+  };
+}

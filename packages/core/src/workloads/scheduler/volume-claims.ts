@@ -1,0 +1,128 @@
+/** What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node (docs/internals/volumes.md). */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { templateOf } from "../placement/decide.ts";
+import { placements, workloadOf, type Placement } from "../placement/state.ts";
+import { parentOf, restoreOf } from "../../storage/job/state.ts";
+import * as events from "../../storage/volume/events.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { entryFor, isOnNodeDisk, isReader, isShared, slotOf, storageKey, volumeIdOf } from "../spec/storage.ts";
+import type { Template, WorkloadSpec } from "../spec/spec.ts";
+import { hasLevel4Volumes } from "../spec/volume-rules.ts";
+import { wantsInstances, workloads } from "../workload/state.ts";
+
+type Entry = Template["volumes"][number];
+
+/** One instance of a workload. */
+export interface Claimant {
+  readonly workload: string;
+  readonly slot: string;
+  readonly spec: WorkloadSpec;
+}
+
+const levelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
+const tooOld = (what: string): Rejection =>
+  reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
+
+/** Why the spec cannot be declared, or null. */
+export function volumesRefusal(world: World, workload: string, { tenant, template }: WorkloadSpec): Rejection | null {
+  if (hasLevel4Volumes(template) && levelOf(world) < 4) return tooOld("these settings of volumes");
+  for (const name of new Set([workload, ...template.volumes.map(({ from = workload }) => from.split(".", 1).join())])) {
+    const [other, named] = [world.get(workloads, name)?.row.spec, world.by(volumes, "name", name)];
+    if ((other !== undefined && other.tenant !== tenant) || named.some(({ row }) => row.tenant !== (tenant ?? null)))
+      return reject("conflict", `the name ${name} is taken`, "choose another");
+    for (const volume of named) {
+      const entry = template.volumes.find((each) => volumeIdOf(workload, slotOf(volume.id), each) === volume.id);
+      const refusal = entry === undefined ? null : changeRefusal(world, volume, entry);
+      if (refusal !== null) return refusal;
+    }
+  }
+  return null;
+}
+
+function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | null {
+  const [{ id, row }, mismatch] = [volume, storageMismatch(volume, entry)];
+  const hint = "add a volume of another name, and copy the data";
+  if (mismatch !== null) return reject("conflict", mismatch, isReader(entry) ? "name the same driver and location" : hint);
+  if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
+  if (entry.sizeBytes < row.sizeBytes) return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
+  return levelOf(world) < 4 ? tooOld("volumes that grow") : null;
+}
+
+function storageMismatch({ id, row }: Volume, { driver, location }: Entry): string | null {
+  if (row.driver !== driver) return `${id} has the driver ${row.driver}, and the spec names another`;
+  return row.location === location
+    ? null
+    : `${id} has ${row.location === undefined ? "no location" : `the location ${row.location}`}, which cannot change`;
+}
+
+/** Why the instance cannot have this volume on any node now, or null. */
+export function claimObstacle(world: World, { workload, slot, spec }: Claimant, entry: Entry): string | null {
+  const id = volumeIdOf(workload, slot, entry);
+  const volume = world.get(volumes, id);
+  if (volume !== undefined && volume.row.tenant !== (spec.tenant ?? null)) return `the id ${id} is taken`;
+  if (volume?.row.wanted === "deleted") return `${id} is being deleted on ${volume.row.node}`;
+  // A restore can bring back a spec from before the volume was made anew.
+  const mismatch = volume === undefined ? null : storageMismatch(volume, entry);
+  if (mismatch !== null) return mismatch;
+  if (isReader(entry) && restoreOf(world, parentOf(id))?.row.volume === id) return `${id} is being restored`;
+  if (isReader(entry)) return volume?.row.used === true ? null : `there is no volume ${id} to read yet`;
+  if (volume === undefined || writerOf(volume) === workload) return null;
+  const writer = writerOf(volume);
+  const other = world.get(workloads, writer)?.row;
+  if (other !== undefined && wantsInstances(other) && entryFor(writer, other.spec.template.volumes, id) !== undefined)
+    return `${id} has one writer, which is ${writer}. To take it over: aether workload stop ${writer}`;
+  const user = world.by(placements, "instance", `${writer}.${slot}`).find((each) => hasAttached(world, each, id));
+  return user === undefined ? null : `${user.id} may still be writing to ${id}`;
+}
+
+function hasAttached(world: World, { row }: Placement, id: string): boolean {
+  return (
+    row.ended === null &&
+    (templateOf(world, row)?.volumes ?? []).some((entry) => volumeIdOf(row.workload, row.slot, entry) === id)
+  );
+}
+
+export const readersOf = (world: World, { id, row }: Volume): readonly Placement[] =>
+  (row.readers ?? []).flatMap((name) => world.by(placements, "workload", name).filter((each) => hasAttached(world, each, id)));
+
+/** Why these volumes cannot be deleted, or null. */
+export function readerRefusal(world: World, doomed: readonly Volume[]): Rejection | null {
+  for (const volume of doomed)
+    for (const { id, row } of readersOf(world, volume))
+      return reject("conflict", `${id} reads volume ${volume.id}`, `stop it first: aether workload stop ${row.workload}`);
+  return null;
+}
+
+/** The bytes that its new and growing volumes add to the node's disk, or to the tenant's quota. */
+export function volumeDemand(world: World, { workload, slot, spec }: Claimant, of: "node" | "tenant"): number {
+  let bytes = 0;
+  for (const entry of spec.template.volumes) {
+    if (isReader(entry) || (of === "node" && !isOnNodeDisk(entry))) continue;
+    const row = world.get(volumes, volumeIdOf(workload, slot, entry))?.row;
+    bytes += Math.max(0, entry.sizeBytes - (row?.sizeBytes ?? 0)) * (of === "tenant" && row?.replica ? 2 : 1);
+  }
+  return bytes;
+}
+
+/** In the entry that places the instance on this node. */
+export function* claimEvents(world: World, { workload, slot, spec }: Claimant, node: string): Iterable<DomainEvent> {
+  for (const entry of spec.template.volumes) {
+    const [id, { driver, sizeBytes, location, options }] = [volumeIdOf(workload, slot, entry), entry];
+    const volume = world.get(volumes, id);
+    if (isReader(entry)) {
+      const names = new Set([workload, ...(volume === undefined ? [] : readersOf(world, volume).map(({ row }) => row.workload))]);
+      if (volume?.row.readers?.includes(workload) !== true) yield events.VolumeReadersChanged.of(id, { readers: [...names] });
+      continue;
+    }
+    const { row } = volume ?? {};
+    if (row === undefined) yield events.VolumeBound.of(id, { node, driver, sizeBytes, tenant: spec.tenant ?? null });
+    else if (isShared(driver) && row.node !== node) yield events.VolumeMoved.of(id, { node });
+    if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
+      yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
+    if (row !== undefined && sizeBytes > row.sizeBytes && levelOf(world) >= 4) yield events.VolumeGrown.of(id, { sizeBytes });
+    if ((row?.workload ?? workloadOf(id)) !== workload) yield events.VolumeAdopted.of(id, { workload });
+  }
+}

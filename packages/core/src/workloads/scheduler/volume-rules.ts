@@ -1,0 +1,181 @@
+/** The commands of volumes. They stand here because they read placements. */
+import { isBidAnswer } from "../bid/answer.ts";
+import { noReservation, plus } from "../bid/protocol.ts";
+import { scoreOf } from "../bid/score.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
+import { isSettled } from "../../cluster/generation/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import { compareEpochs, type Epoch } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { PlacementStopOrdered } from "../placement/events.ts";
+import { rulesOf } from "../pool/state.ts";
+import { spanText } from "../../kernel/text/span-text.ts";
+import * as commands from "../../storage/volume/commands.ts";
+import * as events from "../../storage/volume/events.ts";
+import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
+import { isOnNodeDisk } from "../spec/storage.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { candidateOf, ineligibility } from "./eligibility.ts";
+import { accountOf, quotaExcess } from "./ledger.ts";
+import {
+  answers,
+  lossOf,
+  promotionOrder,
+  promotionRefusal,
+  replicationOf,
+  reviewReplica,
+  specOfVolume,
+  userOfVolume,
+} from "./replicas.ts";
+import { rivalOf } from "./rival.ts";
+import { readerRefusal } from "./volume-claims.ts";
+
+const nothing: Decision = { events: [] };
+
+const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+
+export const volumeRules = [
+  commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
+    const volume = world.get(volumes, id);
+    if (volume === undefined || !sees(actor, volume.row.tenant)) return noVolume(id);
+    const [{ row }, user] = [volume, userOfVolume(world, id)];
+    if (user?.row.node === row.node)
+      return reject(
+        "conflict",
+        `${user.id} may be using volume ${id}`,
+        `stop it first: aether workload stop ${user.row.workload}`,
+      );
+    if (row.wanted === "deleted") return nothing;
+    return readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {})] };
+  }),
+  commands.PromoteVolume.decidedBy((world, { id, maxLossMs }, { actor, at }) => {
+    const volume = world.get(volumes, id);
+    if (volume === undefined || !sees(actor, volume.row.tenant)) return noVolume(id);
+    if (volume.row.promotion !== null) return nothing;
+    if (!isSettled(world))
+      return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+    const [refusal, lossMs] = [promotionRefusal(world, volume), lossOf(world, volume, at) ?? Infinity];
+    if (refusal !== null) return refusal;
+    if (lossMs <= maxLossMs) return { events: [promotionOrder(world, volume, lossMs)] };
+    return reject(
+      "conflict",
+      `up to ${spanText(lossMs)} of writes would be lost, more than you accepted`,
+      `see: aether volume show ${id}`,
+    );
+  }),
+  commands.ChooseVolumeNode.decidedBy((world, { id, node }) => {
+    const volume = world.get(volumes, id);
+    return volume === undefined ? noVolume(id) : choice(world, volume, node);
+  }),
+  commands.ReportVolume.decidedBy((world, { id, state }, { actor }) => {
+    const volume = world.get(volumes, id);
+    if (volume === undefined || !viewersOf(volume.row).includes(actor.name)) return nothing;
+    const { wanted, index } = volume.row;
+    if ("promoted" in state) return reclaim(world, volume, actor.name, state.promoted);
+    if ("deleted" in state)
+      return wanted === "deleted" && index === state.deleted ? deletion(world, volume, actor.name) : nothing;
+    return wanted === "kept" && index === state.index ? { events: holderEvents(volume, actor.name, state) } : nothing;
+  }),
+  commands.ReviewReplica.decidedBy((world, { id }, { at }) => {
+    const volume = world.get(volumes, id);
+    const event = volume === undefined || !isSettled(world) ? null : reviewReplica(world, volume, at);
+    return event === null ? nothing : { events: [event] };
+  }),
+  commands.AssignReplica.decidedBy((world, { id, bids }) => {
+    const [volume, spec] = [world.get(volumes, id), specOfVolume(world, id)];
+    if (volume?.row.wanted !== "kept" || volume.row.replica !== null || spec === undefined) return nothing;
+    return replicationOf(world, id) === undefined || rivalOf(world, volume) !== undefined
+      ? nothing
+      : assignment(world, volume, spec, bids);
+  }),
+  commands.RecordVolumeCopy.decidedBy((world, { id, index, outcome }) => {
+    const volume = world.get(volumes, id);
+    if (volume?.row.index !== index || volume.row.replica === null) return nothing;
+    return "fault" in outcome ? failure(volume, outcome.fault) : { events: [events.VolumeCopied.of(id, outcome)] };
+  }),
+];
+
+const failure = ({ id, row }: Volume, fault: string): Decision =>
+  row.fault === fault ? nothing : { events: [events.VolumeCopyFailed.of(id, { fault })] };
+
+/** The row is the replica's order too, so it outlasts the copy of one that answers. */
+function deletion(world: World, { id, row: { node, replica } }: Volume, reporter: string): Decision {
+  if (reporter === replica?.node) return { events: [events.VolumeReplicaDropped.of(id, { unwanted: true })] };
+  if (reporter !== node) return nothing;
+  if (replica !== null && answers(world, replica.node))
+    return reject("not_ready", `${replica.node} still has a replica of ${id}`);
+  return { events: [events.VolumeDeleted.of(id, {})] };
+}
+
+/** Until the generation is settled nothing starts and nothing is set aside, so the node with the latest promotion has the data. */
+function reclaim(world: World, { id, row }: Volume, node: string, epoch: Epoch): Decision {
+  const isNews = row.promoted === null || compareEpochs(epoch, row.promoted.epoch) > 0;
+  if (isSettled(world) || row.wanted === "deleted" || !isNews) return nothing;
+  const user = userOfVolume(world, id);
+  const stops =
+    user?.row.stop === null && user.row.node !== node ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : [];
+  return { events: [events.VolumeReclaimed.of(id, { node, epoch }), ...stops] };
+}
+
+function choice(world: World, volume: Volume, node: string): Decision {
+  const [{ id, row }, rival] = [volume, rivalOf(world, volume)];
+  const hint = `see: aether volume show ${id}`;
+  if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
+  if (node !== row.node && node !== rival.node)
+    return reject("invalid", `the data of ${id} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);
+  const user = userOfVolume(world, id);
+  const mustStop = user?.row.stop === null && (user.row.node !== node || isInherited(world, user.row.placed.index));
+  return {
+    events: [
+      ...(row.replica === null ? [] : [events.VolumeReplicaDropped.of(id, { unwanted: false })]),
+      // The rival holds it for a moment also if it loses: as a former primary it sets its data aside, and forgets its note.
+      ...[...new Set([rival.node, node])].map((holder) => events.VolumeReclaimed.of(id, { node: holder, epoch: rival.epoch })),
+      ...(mustStop ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : []),
+    ],
+  };
+}
+
+function holderEvents({ id, row }: Volume, node: string, { leftovers, unpacked }: commands.HolderReport): readonly DomainEvent[] {
+  const known = row.leftovers.find((each) => each.node === node) ?? { folders: [] };
+  const news = isSameJson(known.folders, leftovers) ? [] : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
+  if (row.promotion === null || row.replica?.node !== node || unpacked === undefined) return news;
+  return [...news, unpacked === true ? events.VolumePromoted.of(id, {}) : events.VolumePromotionAbandoned.of(id, unpacked)];
+}
+
+/** The best score wins, but first another failure domain and another rack. */
+function assignment(
+  world: World,
+  volume: Volume,
+  { constraints }: WorkloadSpec,
+  bids: Readonly<Record<string, unknown>>,
+): Decision {
+  const { node: primary, sizeBytes, tenant } = volume.row;
+  const demand = { ...noReservation, diskBytes: sizeBytes };
+  if (tenant !== null) {
+    const { reserved, instances } = accountOf(world, "tenant", tenant);
+    const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
+    if (excess !== null) return failure(volume, `with a replica, ${excess.detail}`);
+  }
+  const [rules, labels] = [rulesOf(world, constraints.pool), candidateOf(world, primary)?.profile.labels];
+  const able = Object.entries(bids).flatMap(([node, bid]) => {
+    const candidate = candidateOf(world, node);
+    if (node === primary || candidate === undefined || ineligibility(candidate, constraints) !== null) return [];
+    if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
+    const { profile, incarnation } = candidate;
+    const score = scoreOf(
+      isOnNodeDisk(volume.row) ? demand : noReservation,
+      { offer: bid.offer, reserved: accountOf(world, "node", node).reserved, limits: profile.limits },
+      rules,
+    );
+    const differs = (label: string): number => Number(profile.labels[label] !== labels?.[label]);
+    return typeof score === "number"
+      ? { node, incarnation, score, distance: 2 * differs("failure-domain") + differs("rack") }
+      : [];
+  });
+  const [best] = able.toSorted((a, b) => b.distance - a.distance || b.score - a.score);
+  if (best === undefined) return failure(volume, "no other node that can run the workload has room for a replica");
+  return { events: [events.VolumeReplicaAssigned.of(volume.id, { node: best.node, incarnation: best.incarnation })] };
+}

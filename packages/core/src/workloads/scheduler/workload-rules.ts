@@ -1,0 +1,199 @@
+/** The rules of workloads. They stand here because they read placements, which build on workloads. */
+import { artifacts, tagsFor } from "../artifact/state.ts";
+import { AuctionClosed } from "../auction/events.ts";
+import { auctions } from "../auction/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { underPolicies } from "../../metal/objects/policies.ts";
+import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { PlacementRetired } from "../placement/events.ts";
+import { reactionRefusal } from "../secret/announce.ts";
+import { templateGrantRefusal } from "../tenant/grants.ts";
+import { specRefusal } from "../tenant/policy.ts";
+import { noTenant, tenants } from "../tenant/state.ts";
+import { backupPolicyRefusal } from "../../storage/job/policy-refusal.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { artifactsOf } from "../spec/artifacts.ts";
+import { level6Keys } from "../spec/level6.ts";
+import { hasNameSettings } from "../spec/needs.ts";
+import { specFaults } from "../spec/rules.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import * as commands from "../workload/commands.ts";
+import * as events from "../workload/events.ts";
+import { eventsTo, obstacle } from "../workload/restore.ts";
+import { workloads } from "../workload/state.ts";
+import { allows, isRemoved, type Step } from "../workload/transitions.ts";
+import { instancesOf, type Workload } from "./instances.ts";
+import { claimRefusal, ownerRefusal } from "./owned.ts";
+import { planOf } from "./plan.ts";
+import { visibleWorkload } from "./visibility.ts";
+import { readerRefusal, volumesRefusal } from "./volume-claims.ts";
+
+const nothing: Decision = { events: [] };
+const workloadsMax = 100_000;
+const tenantWorkloadsMax = 1_000;
+const stepsMax = 1_000;
+
+export const noWorkload = (name: string): Rejection =>
+  reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");
+
+export const workloadRules = [
+  commands.DeclareWorkload.decidedBy((world, { id, spec: given }, context) => {
+    const tenant = tenantOf(context.actor);
+    const own = tenant === undefined ? given : { tenant, ...given };
+    const spec = underPolicies(world, own);
+    if ("rejected" in spec) return actorRefusal(world, context) ?? tenantRefusal(world, context.actor, id, own) ?? spec;
+    const refusal =
+      actorRefusal(world, context) ??
+      claimRefusal(world, context.actor, id, spec) ??
+      declareRefusal(world, context.actor, id, spec);
+    if (refusal !== null) return refusal;
+    const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
+    // The reasons on record are those of another spec.
+    return {
+      events: changes.length > 0 && world.get(auctions, id) !== undefined ? [...changes, AuctionClosed.of(id, {})] : changes,
+    };
+  }),
+  commands.StartWorkload.decidedBy(
+    withWorkload((workload, _command, world, actor) => {
+      const { wanted, outcome, spec } = workload.row;
+      const refusal = specRefusal(world, actor, spec);
+      if (refusal !== null) return refusal;
+      if (wanted !== "running" || (outcome !== null && spec.schedule === undefined))
+        return step(workload, events.WorkloadStarted);
+      if (outcome !== null) return nothing;
+      return {
+        events: instancesOf(world, workload).flatMap(({ finished }) =>
+          finished === undefined ? [] : PlacementRetired.of(finished.id, {}),
+        ),
+      };
+    }),
+  ),
+  commands.StopWorkload.decidedBy(
+    withWorkload((workload) => (workload.row.wanted === "stopped" ? nothing : step(workload, events.WorkloadStopped))),
+  ),
+  commands.RestartWorkload.decidedBy(
+    withWorkload(
+      (workload, _command, world, actor) =>
+        specRefusal(world, actor, workload.row.spec) ?? step(workload, events.WorkloadRestarted),
+    ),
+  ),
+  commands.RecoverWorkload.decidedBy(
+    withWorkload((workload) => (isRemoved(workload.row.wanted) ? step(workload, events.WorkloadRecovered) : nothing)),
+  ),
+  commands.RemoveWorkload.decidedBy(
+    withWorkload((workload, command, world) => {
+      const { id, row } = workload;
+      if (command.purge !== true) return isRemoved(row.wanted) ? nothing : step(workload, events.WorkloadRemoved);
+      if (row.wanted === "purged") return nothing;
+      if (command.volumes !== true && world.countBy(volumes, "workload", id) > 0)
+        return reject(
+          "conflict",
+          `workload ${id} has volumes`,
+          `to delete their data too: aether workload remove ${id} --purge --volumes`,
+        );
+      return readerRefusal(world, world.by(volumes, "workload", id)) ?? step(workload, events.WorkloadPurgeOrdered);
+    }),
+  ),
+  commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => {
+    const workload = world.get(workloads, id);
+    return workload === undefined ? nothing : { events: planOf(world, workload, at).events.slice(0, stepsMax) };
+  }),
+];
+
+/** `beforeUpload`: its artifacts need not be there yet. */
+export const declareRefusal = (
+  world: World,
+  actor: Identity,
+  id: string,
+  spec: WorkloadSpec,
+  beforeUpload = false,
+): Rejection | null =>
+  tenantRefusal(world, actor, id, spec) ?? reactionRefusal(world, spec) ?? refusalOf(world, actor, id, spec, beforeUpload);
+
+/** What holds only for a tenant's people. */
+function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+  const [tenant, row] = [tenantOf(actor), world.get(workloads, id)?.row];
+  if (tenant === undefined) return null;
+  if (spec.tenant !== tenant)
+    return reject("forbidden", `you may run workloads only for tenant ${tenant}`, "leave the tenant out of the file");
+  if (row !== undefined && row.spec.tenant !== tenant)
+    return reject("conflict", `the name ${id} is taken`, "choose another with --name");
+  if (row === undefined && world.countBy(workloads, "tenant", tenant) >= tenantWorkloadsMax)
+    return reject("too_large", `a tenant has at most ${tenantWorkloadsMax} workloads`, "purge some first");
+  return (
+    specRefusal(world, actor, spec) ??
+    (row === undefined && world.get("app-service", id) === undefined ? usedNameRefusal(world, actor, id) : null) ??
+    templateGrantRefusal(world, actor, id, spec.template)
+  );
+}
+
+/** Workloads without a tenant resolve all names, so a tenant would get the clients of one that is not there yet, or no more. */
+export const usedNameRefusal = (world: World, actor: Identity, name: string): Rejection | null =>
+  tenantOf(actor) !== undefined && world.by(workloads, "uses", name).some(({ row }) => row.spec.tenant === undefined)
+    ? reject("conflict", `the name ${name} is taken`, "choose another")
+    : null;
+
+function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec, beforeUpload: boolean): Rejection | null {
+  const row = world.get(workloads, id)?.row;
+  const faults = specFaults(spec);
+  if (faults[0] !== undefined)
+    return reject("invalid", `workload ${id}: ${faults.map(({ message }) => message).join("; ")}`, faults[0].hint);
+  const why = obstacle(row, spec);
+  if (why !== undefined)
+    return reject(
+      "conflict",
+      `workload ${id} exists: ${why}`,
+      `choose another name, or first: aether workload remove ${id} --purge`,
+    );
+  const unfit = backupPolicyRefusal(world, actor, id, spec);
+  if (unfit !== null) return unfit;
+  if (row === undefined && world.count(workloads) >= workloadsMax)
+    return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
+  const tooNew = levelRefusal(world, spec);
+  if (tooNew !== null) return tooNew;
+  if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
+  const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
+  if (missing !== undefined && !beforeUpload)
+    return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
+  return volumesRefusal(world, id, spec);
+}
+
+function levelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
+  const level = theCluster(world)?.row.featureLevel ?? 1;
+  const refuse = (needs: string): Rejection =>
+    reject("feature_level", `${needs}, and this cluster is below it`, "see: aether cluster upgrade --help");
+  const keys = level < 6 ? level6Keys(spec) : [];
+  if (keys.length > 0) return refuse(`${keys.join(" and ")} ${keys.length === 1 ? "needs" : "need"} feature level 6`);
+  return level < 4 && hasNameSettings(spec.template) ? refuse("uses and dns need feature level 4") : null;
+}
+
+function withWorkload<C extends Command>(
+  rule: (workload: Workload, command: C, world: World, actor: Identity) => Decision,
+): Decide<C> {
+  return (world, command, context) => {
+    const workload = visibleWorkload(world, context.actor, command.id);
+    return workload === undefined
+      ? noWorkload(command.id)
+      : (actorRefusal(world, context) ??
+          ownerRefusal(world, workload, command.type) ??
+          rule(workload, command, world, context.actor));
+  };
+}
+
+function step(
+  { id, row: { wanted } }: Workload,
+  event: { readonly type: Step; of(id: string, payload: object): DomainEvent },
+): Decision {
+  if (allows(wanted, event.type)) return { events: [event.of(id, {})] };
+  if (wanted === "purged")
+    return reject("illegal_transition", `workload ${id} is being purged`, "when that has ended: aether run FILE");
+  return reject(
+    "illegal_transition",
+    `workload ${id} is ${wanted}`,
+    wanted === "removed" ? `aether workload recover ${id}` : `aether workload start ${id}`,
+  );
+}

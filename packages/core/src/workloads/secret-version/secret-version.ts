@@ -1,0 +1,18 @@
+/** It is in no backup: a restored cluster takes the first version that it sees. */
+import { defineNoun } from "../../kernel/noun.ts";
+import { ReconcileSecretVersion } from "./commands.ts";
+import { secretVersionRules } from "./decide.ts";
+import { secretVersionEvents } from "./events.ts";
+import { evolveSecretVersion, secretVersions } from "./state.ts";
+
+export const secretVersion = defineNoun({
+  ...secretVersions,
+  events: secretVersionEvents,
+  commands: secretVersionRules,
+  evolve: evolveSecretVersion,
+  controller: {
+    name: "secret-versions",
+    watches: [secretVersions.name],
+    reconcile: (_world, { due }) => due.map(({ id }) => ReconcileSecretVersion.of(id, {})),
+  },
+});

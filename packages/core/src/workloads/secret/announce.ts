@@ -1,0 +1,69 @@
+/** What a changed secret does to the workloads that name it. */
+import { agents } from "../../cluster/agent/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { PlacementSecretsChanged } from "../placement/events.ts";
+import { isActive, placements } from "../placement/state.ts";
+import { newestPathsIn, newestPathsOf, referencesIn, startTextsOf } from "../spec/secrets.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { WorkloadRestarted } from "../workload/events.ts";
+import { workloads, type WorkloadRow } from "../workload/state.ts";
+import { SecretAnnounced } from "./events.ts";
+
+export type Reaction = NonNullable<WorkloadSpec["onSecretChange"]>;
+
+const eventsMax = 1_000;
+
+/** A member of 0.3.0 must never meet the field. */
+export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec): Rejection | null {
+  const level = theCluster(world)?.row.featureLevel ?? 1;
+  if (onSecretChange === undefined || level >= SecretAnnounced.level) return null;
+  const hint = "once every member runs the new version: aether cluster upgrade --finalize";
+  return reject(
+    "feature_level",
+    `on_secret_change needs feature level ${SecretAnnounced.level}, the cluster is at ${level}`,
+    hint,
+  );
+}
+
+/** A variable cannot change in a running program, so a secret in one restarts it. A job is never run again for a secret. */
+export function reactionOf(world: World, { id, row: { spec, wanted } }: Stored<WorkloadRow>, path: string): Reaction {
+  const { template, tenant, type, onSecretChange = "restart" } = spec;
+  const runs = wanted === "running" && world.by(placements, "workload", id).some(({ row }) => isActive(row));
+  if (!runs || onSecretChange === "none" || !newestPathsOf(template, tenant).includes(path)) return "none";
+  const isFixed = newestPathsIn(referencesIn(startTextsOf(template), tenant)).includes(path);
+  if (onSecretChange !== "restart" && !isFixed) return onSecretChange;
+  return type === "job" ? "none" : "restart";
+}
+
+/** One entry's worth. The secret stays due until its last workload has been told; `told` records how far that is. */
+export function announce(
+  world: World,
+  path: string,
+  { at, untoldAfter }: { readonly at: number; readonly untoldAfter: string | null },
+  told: (progress: { readonly upTo?: string }) => DomainEvent,
+): readonly DomainEvent[] {
+  const events: DomainEvent[] = [];
+  let upTo: string | undefined;
+  for (const workload of world.by(workloads, "secret", path)) {
+    if (workload.id <= (untoldAfter ?? "")) continue;
+    events.push(...orders(world, workload, path, at));
+    if (events.length > eventsMax) return [...events.slice(0, eventsMax), ...(upTo === undefined ? [] : [told({ upTo })])];
+    upTo = workload.id;
+  }
+  return [...events, told({})];
+}
+
+/** An instance that was placed after the change has fetched the new value. An older agent fetches none. */
+function orders(world: World, workload: Stored<WorkloadRow>, path: string, at: number): readonly DomainEvent[] {
+  const signal = reactionOf(world, workload, path);
+  if (signal === "none") return [];
+  const behind = world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row) && row.placed.at < at);
+  if (signal === "restart") return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, {})];
+  return behind.flatMap(({ id, row }) => {
+    const canFetch = (world.get(agents, row.node)?.row.report?.state.level ?? 0) >= PlacementSecretsChanged.level;
+    return canFetch && (row.secretsChanged?.at ?? 0) < at ? PlacementSecretsChanged.of(id, { at, signal }) : [];
+  });
+}

@@ -1,0 +1,19 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { Sealed, SecretPath } from "./events.ts";
+
+const byPeople = { roles: ["operator"], tenants: "own", id: SecretPath } as const;
+
+/** The member that got the value has sealed it: no command holds plaintext. */
+export const SetSecret = defineCommand({ ...byPeople, type: "SetSecret", fields: { sealed: Sealed } });
+export const RemoveSecret = defineCommand({ ...byPeople, type: "RemoveSecret", fields: { force: Schema.Boolean } });
+
+/** Submit it with the `ifVersion` of the row that was opened. */
+export const ResealSecret = defineCommand({
+  type: "ResealSecret",
+  roles: ["member", "operator"],
+  id: SecretPath,
+  fields: { sealed: Sealed },
+});
+/** Does what is due: tells workloads of a change, or forgets a removed secret. */
+export const ReconcileSecret = defineCommand({ type: "ReconcileSecret", roles: ["member"], id: SecretPath, fields: {} });

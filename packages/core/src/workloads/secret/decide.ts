@@ -1,0 +1,67 @@
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type CommandType, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import type { Controller } from "../../kernel/controller.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { actorRefusal } from "../../identity/operator/decide.ts";
+import { announce } from "./announce.ts";
+import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
+import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
+import { usersOf, type SecretGrant } from "./grants.ts";
+import { ownerOf } from "./names.ts";
+import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
+
+const secretsMax = { cluster: 5_000, tenant: 500 };
+const namedMax = 5;
+
+export const noSecret = (path: string): Rejection =>
+  reject("not_found", `there is no secret ${path}`, "aether secret list shows the secrets");
+
+export const secretRules = (grants: readonly SecretGrant[]): readonly CommandType[] => [
+  SetSecret.decidedBy((world, { id, sealed }, context) => {
+    const refusal = callerRefusal(world, id, context);
+    if (refusal !== null) return refusal;
+    const [tenant, row] = [ownerOf(id), world.get(secrets, id)?.row];
+    if (tenant !== undefined && world.get("tenant", tenant) === undefined)
+      return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
+    if (isSameJson(row?.sealed, sealed)) return { events: [] };
+    const max = tenant === undefined ? secretsMax.cluster : secretsMax.tenant;
+    const set = SecretSet.of(id, { sealed });
+    if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < max) return { events: [set] };
+    const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
+    return oldest === undefined
+      ? reject("too_large", `a ${tenant === undefined ? "cluster" : "tenant"} has at most ${max} secrets`, "remove some first")
+      : { events: [set, SecretForgotten.of(oldest.id, {})] };
+  }),
+  RemoveSecret.decidedBy((world, { id, force }, context) => {
+    const refusal = callerRefusal(world, id, context);
+    if (refusal !== null) return refusal;
+    if (sealedAt(world, id) === undefined) return noSecret(id);
+    const users = usersOf(grants, world, id);
+    if (force || users.length === 0) return { events: [SecretRemoved.of(id, {})] };
+    const more = users.length > namedMax ? ` and ${users.length - namedMax} more` : "";
+    // A workload of the whole cluster can name a tenant's secret.
+    const by = tenantOf(context.actor) === undefined ? ` by ${users.slice(0, namedMax).join(", ")}${more}` : "";
+    return reject("conflict", `secret ${id} is in use${by}`, "with --force it is removed anyway, and their next start fails");
+  }),
+  ResealSecret.decidedBy((world, { id, sealed }) =>
+    sealedAt(world, id) === undefined ? noSecret(id) : { events: [SecretResealed.of(id, { sealed })] },
+  ),
+  ReconcileSecret.decidedBy((world, { id }, { at }) => {
+    const secret = world.get(secrets, id);
+    if (secret === undefined || at < (dueOf(secret.row) ?? Infinity)) return { events: [] };
+    const { sealed, changes, untoldAfter } = secret.row;
+    if (sealed === null) return { events: [SecretForgotten.of(id, {})] };
+    const told = (progress: object) => SecretAnnounced.of(id, { revision: changes[0].revision, ...progress });
+    return { events: announce(world, id, { at: changes[0].at, untoldAfter }, told) };
+  }),
+];
+
+export const secretController: Controller = {
+  name: "secrets",
+  watches: [secrets.name],
+  reconcile: (_world, { due }) => due.map(({ id }) => ReconcileSecret.of(id, {})),
+};
+
+const callerRefusal = (world: World, path: string, context: DecideContext): Rejection | null =>
+  sees(context.actor, ownerOf(path)) ? actorRefusal(world, context) : noSecret(path);

@@ -1,0 +1,35 @@
+import * as Schema from "effect/Schema";
+import { parseSecretReference } from "../../config/references.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { hex, Index, matching } from "../../kernel/fields.ts";
+import { Name } from "../spec/spec.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+export const SecretPath = Schema.String.check(
+  Schema.makeFilter((path: string) =>
+    parseSecretReference(path)?.path === path
+      ? undefined
+      : "Expected a path such as db/password: up to 256 letters, digits and _ . / -, with no empty, . or .. part",
+  ),
+);
+
+/** `data` is nonce, ciphertext and tag; only node/src/secrets/seal.ts reads it. */
+export const Sealed = Schema.Struct({ keyId: hex(16, 16), data: matching(/^[A-Za-z0-9+/=]{40,88000}$/, "a sealed value") });
+export type Sealed = typeof Sealed.Type;
+
+export const SecretSet = defineEvent({ ...first, type: "SecretSet", fields: { sealed: Sealed } });
+/** The same value under another key. */
+export const SecretResealed = defineEvent({ ...first, type: "SecretResealed", fields: { sealed: Sealed } });
+/** Its workloads have been restarted or signalled, in the order of their names: all, or those up to `upTo`. */
+export const SecretAnnounced = defineEvent({
+  ...first,
+  type: "SecretAnnounced",
+  fields: { revision: Index, upTo: Schema.optionalKey(Name) },
+});
+/** The row stays for its history. */
+export const SecretRemoved = defineEvent({ ...first, type: "SecretRemoved", fields: {} });
+export const SecretForgotten = defineEvent({ ...first, type: "SecretForgotten", fields: {} });
+
+export const secretEvents = [SecretSet, SecretResealed, SecretAnnounced, SecretRemoved, SecretForgotten];
+export type SecretEvent = EventOf<(typeof secretEvents)[number]>;

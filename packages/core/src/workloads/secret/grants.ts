@@ -1,0 +1,29 @@
+/** Who uses a secret, and so which agents may have it. */
+import { agents } from "../../cluster/agent/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { templateOf } from "../placement/decide.ts";
+import { placements } from "../placement/state.ts";
+import { secretPathsOf } from "../spec/secrets.ts";
+import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+
+export interface SecretGrant {
+  /** The paths that this agent may fetch now. A tenant's begin with `tenants/NAME/` (`inTenant`). */
+  pathsFor(world: World, agent: string): readonly string[];
+  /** What names this path, as "workload web". While anything does, removing the secret takes force. */
+  usersOf(world: World, path: string): readonly string[];
+}
+
+export const workloadGrant: SecretGrant = {
+  pathsFor: (world, agent) =>
+    world.by(placements, "node", agent).flatMap(({ row }) => {
+      const isOwn = row.stop === null && row.incarnation === world.get(agents, agent)?.row.incarnation;
+      const template = isOwn ? templateOf(world, row) : undefined;
+      return template === undefined ? [] : secretPathsOf(template, row.tenant);
+    }),
+  usersOf: (world, path) =>
+    world.by(workloads, "secret", path).flatMap(({ id, row }) => (isRemoved(row.wanted) ? [] : `workload ${id}`)),
+};
+
+export const usersOf = (grants: readonly SecretGrant[], world: World, path: string): readonly string[] =>
+  grants.flatMap((grant) => grant.usersOf(world, path));

@@ -1,0 +1,17 @@
+import type { World } from "../../kernel/world.ts";
+import { storeFor } from "../secret-store/state.ts";
+import { isolationNeeds } from "../workload/isolation.ts";
+import { needsOf } from "../spec/needs.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { fetchNeed, purposeOf } from "./names.ts";
+import { sealedAt } from "./state.ts";
+
+/** A workload's needs in this cluster: for a secret that members can give, a node needs no file, but must be able to fetch it. */
+export function needsIn(world: World, { template, tenant }: WorkloadSpec, workload = ""): readonly string[] {
+  const isGiven = (path: string): boolean =>
+    purposeOf(path) === undefined && (sealedAt(world, path) ?? storeFor(world, path)) !== undefined;
+  const needs = [...needsOf(template, tenant), ...isolationNeeds(world, workload)];
+  return [
+    ...new Set(needs.map((need) => (need.startsWith("secret:") && isGiven(need.slice("secret:".length)) ? fetchNeed : need))),
+  ];
+}

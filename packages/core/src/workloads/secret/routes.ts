@@ -1,0 +1,96 @@
+/** No route gives a value out. Those without `command` have handlers in the daemon, which has the keys. */
+import * as Schema from "effect/Schema";
+import { matching, text } from "../../kernel/fields.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { consistency, Count, named, TrueOrFalse, writeHeaders, Written } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import { inTenant } from "../spec/secrets.ts";
+import { RemoveSecret } from "./commands.ts";
+import { ownerOf } from "./names.ts";
+
+const Change = Schema.Struct({ revision: Count, action: Schema.Literals(["set", "removed"]), by: Schema.String, at: Count });
+
+const listed = {
+  name: Schema.String,
+  /** `unreadable`: it is sealed under a key that this member does not have. */
+  state: Schema.Literals(["ready", "unreadable", "removed"]),
+  revision: Count,
+  changedBy: Schema.String,
+  changedAt: Count,
+  usedBy: Schema.Array(Schema.String),
+};
+const SecretListed = named("SecretListed", Schema.Struct(listed));
+export type SecretListed = typeof SecretListed.Type;
+
+const SecretShown = named(
+  "Secret",
+  Schema.Struct({
+    ...listed,
+    /** What a change does to each running workload: restart, a signal, or none. */
+    onChange: Schema.Record(Schema.String, Schema.String),
+    /** Newest first. */
+    history: Schema.Array(Change),
+  }),
+);
+export type SecretShown = typeof SecretShown.Type;
+
+const Resealed = named(
+  "SecretsResealed",
+  Schema.Struct({ resealed: Schema.Array(Schema.String), unreadable: Schema.Array(Schema.String) }),
+);
+export type Resealed = typeof Resealed.Type;
+
+/** A tenant's people name their secrets with or without `tenants/NAME/`. */
+export const pathFor = (caller: Identity, name: string): string =>
+  ownerOf(name) === tenantOf(caller) ? name : inTenant(name, tenantOf(caller));
+
+const one = { path: "/v1/secrets/{name...}", params: { name: Schema.String }, tenants: "own" } as const;
+
+export const secretRoutes = routeGroup("secrets", "Encrypted values for workloads. They can be written, and not read.", {
+  list: route({
+    method: "GET",
+    path: "/v1/secrets",
+    roles: readers,
+    tenants: "own",
+    summary: "The secrets of the cluster or of one tenant, without values",
+    query: { ...consistency, tenant: Schema.optionalKey(Schema.String) },
+    success: named("SecretList", Schema.Struct({ index: Count, secrets: Schema.Array(SecretListed) })),
+  }),
+  get: route({
+    ...one,
+    method: "GET",
+    roles: readers,
+    summary: "Who changed a secret when, and what uses it",
+    query: consistency,
+    success: SecretShown,
+  }),
+  set: route({
+    ...one,
+    method: "PUT",
+    roles: ["operator"],
+    summary: "Set a secret to a value of 1 byte to 64 KiB",
+    headers: writeHeaders,
+    payload: Schema.Struct({ base64: matching(/^[A-Za-z0-9+/]*={0,2}$/, "Base64") }),
+    bodyBytesMax: 128 * 1024,
+    success: Written,
+  }),
+  remove: route({
+    ...one,
+    method: "DELETE",
+    roles: ["operator"],
+    summary: "Remove a secret; with force, also one that is in use",
+    query: { force: Schema.optionalKey(TrueOrFalse) },
+    success: Written,
+    command: (_world, { caller, params, query }) =>
+      RemoveSecret.unparsed(pathFor(caller, params.name), { force: query.force === "true" }),
+  }),
+  reseal: route({
+    method: "POST",
+    path: "/v1/secrets",
+    roles: ["operator"],
+    summary: "Open the secrets that an earlier cluster secret has sealed, and seal them under the present one",
+    payload: Schema.Struct({ clusterSecret: text(4_096), clusterName: Schema.optionalKey(text(64)) }),
+    success: Resealed,
+  }),
+});

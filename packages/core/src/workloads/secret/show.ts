@@ -1,0 +1,49 @@
+/** Secrets as people see them. */
+import type { Identity } from "../../kernel/event.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { inTenant } from "../spec/secrets.ts";
+import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { reactionOf } from "./announce.ts";
+import { usersOf, type SecretGrant } from "./grants.ts";
+import type { SecretListed, SecretShown } from "./routes.ts";
+import { secrets, type SecretRow } from "./state.ts";
+
+export interface Reader {
+  readonly world: World;
+  readonly caller: Identity;
+  readonly grants: readonly SecretGrant[];
+  /** Of the keys that the answering member has. */
+  readonly keyIds: readonly string[];
+}
+
+export function listSecrets(reader: Reader, asked: string | undefined): readonly SecretListed[] {
+  const tenant = tenantOf(reader.caller) ?? asked;
+  const rows = tenant === undefined ? [...reader.world.all(secrets)] : reader.world.by(secrets, "owner", tenant);
+  const kept = rows.filter(({ row }) => row.sealed !== null).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  return kept.map((secret) => listed(reader, secret));
+}
+
+export function showSecret(reader: Reader, secret: Stored<SecretRow>): SecretShown {
+  const { world, caller } = reader;
+  const users = world
+    .by(workloads, "secret", secret.id)
+    .filter(({ row }) => sees(caller, row.spec.tenant) && !isRemoved(row.wanted));
+  const onChange = Object.fromEntries(users.map((workload) => [workload.id, reactionOf(world, workload, secret.id)]));
+  return { ...listed(reader, secret), onChange, history: secret.row.changes };
+}
+
+function listed({ world, caller, grants, keyIds }: Reader, { id, row: { sealed, changes } }: Stored<SecretRow>): SecretListed {
+  const [{ revision, by, at }] = changes;
+  const isVisible = (user: string): boolean =>
+    sees(caller, world.get(workloads, user.replace(/^workload /, ""))?.row.spec.tenant);
+  return {
+    name: id.slice(inTenant("", tenantOf(caller)).length),
+    state: sealed === null ? "removed" : keyIds.includes(sealed.keyId) ? "ready" : "unreadable",
+    revision,
+    changedBy: by,
+    changedAt: at,
+    usedBy: usersOf(grants, world, id).filter(isVisible),
+  };
+}

@@ -1,0 +1,69 @@
+/** A secret of the cluster: its sealed value, and who changed it when. */
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import type { Sealed, SecretEvent } from "./events.ts";
+import { ownerOf } from "./names.ts";
+
+export interface SecretChange {
+  readonly revision: number;
+  readonly action: "set" | "removed";
+  readonly by: string;
+  readonly at: number;
+}
+
+export interface SecretRow {
+  /** Null: it is removed. */
+  readonly sealed: Sealed | null;
+  /** Newest first. */
+  readonly changes: readonly [SecretChange, ...SecretChange[]];
+  /** Workloads whose names sort after this have not been told of the newest change. Null: all have. */
+  readonly untoldAfter: string | null;
+}
+
+const changesMax = 50;
+/** A key and its certificate, set one after the other, reach a workload together. */
+export const settleMs = 1_000;
+const removedKeptMs = 90 * 86_400_000;
+
+/** The key of the indexes `owner` and `removed`. */
+export const ownerKey = (tenant: string | undefined): string => tenant ?? "-";
+
+export const dueOf = ({ sealed, changes: [{ at }], untoldAfter }: SecretRow): number | null => {
+  if (sealed === null) return at + removedKeptMs;
+  return untoldAfter === null ? null : at + settleMs;
+};
+
+export const secrets: Table<SecretRow, "key" | "owner" | "removed"> = {
+  name: "secret",
+  indexes: {
+    key: ({ sealed }) => (sealed === null ? [] : [sealed.keyId]),
+    owner: (_row, id) => [ownerKey(ownerOf(id))],
+    removed: ({ sealed }, id) => (sealed === null ? [ownerKey(ownerOf(id))] : []),
+  },
+  due: dueOf,
+};
+
+export const sealedAt = (world: World, path: string): Sealed | undefined => world.get(secrets, path)?.row.sealed ?? undefined;
+
+/** How many values this key still seals. `keyIdOf` in node/src/secrets/seal.ts gives the id of a CA's key. */
+export const countSealedBy = (world: World, keyId: string): number => world.countBy(secrets, "key", keyId);
+
+export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { at, actor }: EventContext): SecretRow | undefined {
+  const changed = (action: SecretChange["action"]): SecretRow["changes"] => [
+    { revision: (row?.changes[0].revision ?? 0) + 1, action, by: actor.name, at },
+    ...(row?.changes.slice(0, changesMax - 1) ?? []),
+  ];
+  if (event.type === "SecretSet") return { sealed: event.sealed, changes: changed("set"), untoldAfter: "" };
+  if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null };
+  if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "SecretResealed":
+      return { ...row, sealed: event.sealed };
+    case "SecretAnnounced":
+      return { ...row, untoldAfter: event.upTo ?? null };
+    case "SecretForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("secret", event);
+  }
+}

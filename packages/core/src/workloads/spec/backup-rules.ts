@@ -1,0 +1,50 @@
+/** The rules of a backup policy that span fields. Paths name the keys of the file's `[backup]`. */
+import { parseSecretReference } from "../../config/references.ts";
+import { backendOf, type Repository } from "./backup.ts";
+import type { SpecFault } from "./rules.ts";
+import { cronFault, isTimeZone } from "./schedule.ts";
+import type { WorkloadSpec } from "./spec.ts";
+
+const fault = (key: string, message: string, hint: string): SpecFault => ({ path: ["backup", key], message, hint });
+
+export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<SpecFault> {
+  if (backup === undefined) return;
+  const { repository, schedule, snapshotSchedule, before, after } = backup;
+  const names = template.volumes.map(({ name }) => name);
+  if (names.length === 0) yield { path: ["backup"], message: "there is no volume to back up", hint: "add one to [[volumes]]" };
+  else if (backup.volumes?.some((name) => !names.includes(name)) === true)
+    yield fault("volumes", "the workload has no such volume", `write some of ${names.join(", ")}`);
+  for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule })) {
+    const wrong = given && cronFault(given.cron);
+    if (wrong !== undefined) yield fault(key, wrong.message, wrong.hint);
+    else if (given !== undefined && !isTimeZone(given.timeZone))
+      yield fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
+  }
+  for (const [key, words] of Object.entries({ before, after })) {
+    if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))
+      yield fault(key, "a hook needs a command without NUL characters", "name a program");
+  }
+  if (repository?.location === "")
+    yield fault("repository", "repository is missing", 'for example: repository = "/mnt/backups/web"');
+  else if (repository !== undefined) yield* credentialFaults(repository);
+  else if (schedule !== undefined)
+    yield fault("repository", "scheduled backups need a repository", 'for example: repository = "/mnt/backups/web"');
+}
+
+const keysOfBackend = { folder: [], sftp: ["ssh_key", "host_key"], s3: ["access_key", "secret_key", "region"] };
+
+/** All are required, so that restic never falls back on the node's own keys or its cloud's metadata service. */
+function* credentialFaults(repository: Repository): Iterable<SpecFault> {
+  const { password, accessKey, secretKey, region, sshKey, hostKey } = repository;
+  const given = { password, access_key: accessKey, secret_key: secretKey, region, ssh_key: sshKey, host_key: hostKey };
+  const backend = backendOf(repository);
+  for (const [key, value] of Object.entries(given)) {
+    const example = key === "host_key" ? "ssh-ed25519 AAAA…" : `\${secrets:backup/${key.replace("_", "-")}}`;
+    if (!["password", ...keysOfBackend[backend]].includes(key)) {
+      if (value !== undefined) yield fault(key, `a repository of the kind ${backend} has no ${key}`, "leave it out");
+    } else if (value === undefined) {
+      if (key !== "region") yield fault(key, `${key} is missing`, `for example: ${key} = "${example}"`);
+    } else if (value.startsWith("${") && parseSecretReference(value.slice("${secrets:".length, -1)) === null)
+      yield fault(key, "the reference to a secret is malformed", `for example: ${example}`);
+  }
+}

@@ -1,0 +1,237 @@
+/** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
+import { parseSecretReference } from "../../config/references.ts";
+import { backupFaults } from "./backup-rules.ts";
+import { checkFaults, checksOf } from "./checks.ts";
+import { isSingleton, needsLease } from "./lease.ts";
+import { needsOf, portKey } from "./needs.ts";
+import { cronFault, isTimeZone } from "./schedule.ts";
+import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
+import { volumeFaults } from "./volume-rules.ts";
+
+export interface SpecFault {
+  /** The field of the stored spec. */
+  readonly path: readonly (string | number)[];
+  readonly message: string;
+  readonly hint: string;
+}
+type Faults = Iterable<SpecFault>;
+
+/** A node that loses its lease has 10 s to end its singletons. */
+const singletonGraceMsMax = 8_000;
+/** A bid names the needs that its node lacks, of a whole batch, in one frame. */
+const [needsMax, needBytesMax] = [200, 1_100];
+
+export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
+
+export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
+  if (jsonBytes(spec) > specBytesMax)
+    return [fault([], `the spec has more than ${specBytesMax / 1024} KiB`, "move large files into an artifact")];
+  const rules = [
+    kindFaults,
+    initFaults,
+    unpackFaults,
+    machineFaults,
+    portFaults,
+    pathFaults,
+    textFaults,
+    checkFaults,
+    timeFaults,
+    needFaults,
+  ];
+  const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
+  return [
+    ...typeFaults(spec),
+    ...cutOffFaults(spec),
+    ...backupFaults(spec),
+    ...volumeFaults(spec),
+    ...ofTemplate.map(({ path, message, hint }) => fault(["template", ...path], message, hint)),
+  ];
+}
+
+const fault = (path: SpecFault["path"], message: string, hint: string): SpecFault => ({ path, message, hint });
+
+function* typeFaults({ type, schedule, template, onSecretChange }: WorkloadSpec): Faults {
+  if (template.kind === "vm" && onSecretChange?.startsWith("SIG") === true)
+    yield fault(["onSecretChange"], "a machine cannot be signalled", 'write "restart" or "none"');
+  if (type === "job" && template.restart.when === "always")
+    yield fault(["template", "restart", "when"], "a job that always restarts never ends", 'write "on-failure" or "never"');
+  if (type !== "job" && template.timeoutMs !== undefined)
+    yield fault(
+      ["template", "timeoutMs"],
+      `a ${type} has no time limit`,
+      'write type = "job"; the timeout of a check belongs in [health]',
+    );
+  if (schedule === undefined) return;
+  if (type !== "job") yield fault(["schedule"], `a ${type} has no schedule`, 'write type = "job"');
+  if (!isTimeZone(schedule.timeZone))
+    yield fault(["schedule", "timeZone"], "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
+  const wrong = cronFault(schedule.cron);
+  if (wrong !== undefined) yield { path: ["schedule"], ...wrong };
+}
+
+function* cutOffFaults(spec: WorkloadSpec): Faults {
+  if (spec.template.whenCutOff === undefined) return;
+  const path = ["template", "whenCutOff"];
+  if (spec.template.stay === true) yield fault(path, "a workload that stays always runs on", "leave when_cut_off out");
+  else if (!isSingleton(spec))
+    yield fault(path, "only a singleton can stop when it is cut off", "write singleton = true, or leave when_cut_off out");
+}
+
+function* kindFaults({ kind, command, user, artifact, image, mounts, vm }: Template): Faults {
+  if (kind === "process") {
+    if (command.length === 0 && artifact === undefined)
+      yield fault(["command"], "a process needs a command or an artifact", 'for example: command = ["sleep", "60"]');
+    if (image !== undefined) yield fault(["image"], "a process has no image", 'write kind = "container" or "vm"');
+    if (mounts.length > 0) yield fault(["mounts"], "a process sees the node's folders without mounts", "leave them out");
+  } else {
+    if (image === undefined && vm?.initrd === undefined)
+      yield fault(["image"], `a ${kind} needs an image`, 'for example: image = "./FILE"');
+    if (artifact !== undefined) yield fault(["artifact"], "only a process has an artifact", "put the file into the image");
+  }
+  if (command[0] === "") yield fault(["command"], "the command's first word is empty", "name a program");
+  if (kind !== "vm" && vm !== undefined) yield fault(["vm"], `a ${kind} has no settings of a machine`, 'write kind = "vm"');
+  if (kind === "vm" && user !== undefined) yield fault(["user"], "a vm has no user", "add users in its cloud-init data");
+  if (kind === "vm" && vm === undefined) yield fault(["vm"], "a vm needs an engine", "name qemu or firecracker");
+  if (image !== undefined && "reference" in image) {
+    if (kind === "vm") yield fault(["image"], "a vm's image cannot come from a registry", "upload it as an artifact");
+    else if (!/^[A-Za-z0-9[][\w.:[\]/-]*@sha256:[0-9a-f]{64}$/.test(image.reference))
+      yield fault(["image"], "the image is not pinned to a digest", "write HOST/REPOSITORY@sha256:DIGEST");
+  }
+  for (const [key, file] of Object.entries({ artifact, image, kernel: vm?.kernel, initrd: vm?.initrd })) {
+    if (file !== undefined && "name" in file && !isPlainPart(file.name))
+      yield fault(key === "artifact" || key === "image" ? [key] : ["vm", key], `the ${key}'s name is no file name`, "rename it");
+  }
+}
+
+function* unpackFaults({ unpack, artifact, command }: Template): Faults {
+  if (unpack === undefined) return;
+  if (artifact === undefined) yield fault(["unpack"], "there is no artifact to unpack", "leave unpack out");
+  else if (command.length === 0)
+    yield fault(["unpack"], "no command says what in it to run", 'for example: command = ["bin/start"]');
+}
+
+function* initFaults({ kind, command, init }: Template): Faults {
+  if (init === undefined) return;
+  if (init.command.length === 0 || init.command[0] === "")
+    yield fault(["init", "command"], "init needs a command", "name a program");
+  if (init.creates === "") yield fault(["init", "creates"], "the path is empty", "name a file that init makes, or leave it out");
+  if (kind !== "process" && command.length === 0)
+    yield fault(["init"], `a ${kind} with init needs a command`, "write what the image would run as command");
+  yield* zeroFaults(["init"], [...init.command, init.creates].join(""));
+}
+
+function* machineFaults({ vm, mounts, ports, resources }: Template): Faults {
+  if (vm === undefined) return;
+  const direct = {
+    firecracker: vm.engine === "firecracker",
+    microvm: vm.machine === "microvm",
+    "an initrd": vm.initrd !== undefined,
+    "a kernel command line": vm.kernelArgs !== undefined,
+  };
+  const [cause] = Object.entries(direct).find(([, applies]) => applies) ?? [];
+  if (vm.kernel === undefined && cause !== undefined)
+    yield fault(["vm", "kernel"], `${cause} needs a kernel`, 'for example: kernel = "./vmlinux"');
+  if (direct.firecracker && mounts.length > 0)
+    yield fault(["mounts"], "firecracker cannot share folders", 'write engine = "qemu"');
+  if (direct.firecracker && ports.some(({ protocol }) => protocol === "udp"))
+    yield fault(["ports"], "firecracker cannot forward UDP", 'write engine = "qemu"');
+  if (direct.firecracker && resources.cpuMillis > 32_000)
+    yield fault(["resources", "cpuMillis"], "firecracker has at most 32 processors", 'write cpu = 32, or engine = "qemu"');
+}
+
+function* portFaults({ kind, ports }: Template): Faults {
+  const fixed = ports.map(({ host, protocol }) => (host === undefined ? undefined : portKey(host, protocol)));
+  const lasting = ports.map(({ service, protocol }) => (service === undefined ? undefined : portKey(service, protocol)));
+  for (const [at, { name, to }] of ports.entries()) {
+    if (lasting[at] !== undefined && lasting.indexOf(lasting[at]) < at)
+      yield fault(["ports", at, "service"], `two ports have service = ${ports[at]?.service}`, "give each its own number");
+    if (ports.findIndex((port) => port.name === name) < at)
+      yield fault(["ports", at, "name"], `two ports have the name ${name}`, "give each its own name");
+    if (fixed[at] !== undefined && fixed.indexOf(fixed[at]) < at)
+      yield fault(["ports", at, "host"], `port ${fixed[at]} is asked for twice`, "leave host out, and the node picks one");
+    if (kind === "process" && to !== undefined)
+      yield fault(["ports", at, "to"], "a process listens on the node's port itself", `write host = ${to}, or listen on $PORT`);
+  }
+}
+
+const isPlainPart = (part: string): boolean => /^(?!\.\.?$)[^/\p{Cc}]+$/u.test(part);
+const isRelative = (path: string): boolean => path.split("/").every(isPlainPart);
+const isAbsolute = (path: string): boolean => path.startsWith("/") && isRelative(path.slice(1));
+
+function* pathFaults({ kind, artifact, files, volumes, mounts }: Template): Faults {
+  const taken = artifact === undefined ? [] : [artifact.name];
+  const [isSafe, hint] =
+    kind === "process"
+      ? [isRelative, 'write a path inside the working folder, without "..", such as "data/app"']
+      : [isAbsolute, 'write an absolute path without "..", such as "/srv/app"'];
+  for (const [list, items] of Object.entries({ files, volumes, mounts })) {
+    for (const [at, { path }] of items.entries()) {
+      const isRootDisk = kind === "vm" && list === "volumes" && path === "/";
+      const nests = (other: string): boolean => path.startsWith(`${other}/`) || other.startsWith(`${path}/`);
+      // Mount points may nest. A process's files and links cannot.
+      const clash = taken.find((other) => other === path || ((kind === "process" || list === "files") && nests(other)));
+      if (!isRootDisk && !isSafe(path))
+        yield fault([list, at, "path"], `a ${kind} cannot have the path ${JSON.stringify(path)}`, hint);
+      else if (clash === undefined) taken.push(path);
+      else yield fault([list, at, "path"], `the path collides with ${JSON.stringify(clash)}`, "give each its own path");
+    }
+  }
+  for (const [at, { source }] of mounts.entries()) {
+    if (source !== "/" && !isAbsolute(source))
+      yield fault(["mounts", at, "source"], "the source is no absolute path", 'name a folder of the node, without ".."');
+  }
+  for (const [at, { name }] of volumes.entries()) {
+    if (volumes.findIndex((volume) => volume.name === name) < at)
+      yield fault(["volumes", at, "name"], `two volumes have the name ${name}`, "give each its own name");
+  }
+}
+
+function* textFaults(template: Template): Faults {
+  const { command, environment, files, vm } = template;
+  yield* zeroFaults(["command"], command.join(""));
+  for (const [kind, check] of checksOf(template)) {
+    yield* zeroFaults([kind, "command"], check.command?.join(""));
+    for (const [name, value] of Object.entries(check.headers ?? {})) yield* secretFaults([kind, "headers", name], value);
+  }
+  yield* zeroFaults(["vm", "kernelArgs"], vm?.kernelArgs);
+  yield* secretFaults(["vm", "userData"], vm?.userData);
+  for (const [at, { content }] of files.entries()) yield* secretFaults(["files", at, "content"], content);
+  for (const [name, value] of Object.entries(environment)) {
+    const path = ["environment", name];
+    if (!/^(?!__proto__$)[A-Za-z_]\w{0,254}$/.test(name))
+      yield fault(path, "this is no name of a variable", "write letters, digits and _, no digit first");
+    yield* zeroFaults(path, value);
+    yield* secretFaults(path, value);
+  }
+}
+
+const zeroFaults = (path: SpecFault["path"], text = ""): Faults =>
+  text.includes("\0") ? [fault(path, "a program cannot be given a NUL character", "leave it out")] : [];
+
+function secretFaults(path: SpecFault["path"], text = ""): Faults {
+  const isMalformed = [...text.matchAll(/\$\$\{|\$\{secrets:([^{}]*)(\}?)/g)].some(
+    ([, inner, end]) => inner !== undefined && (end === "" || parseSecretReference(inner) === null),
+  );
+  return isMalformed ? [fault(path, "a reference to a secret is malformed", "for example: ${secrets:db/password}")] : [];
+}
+
+function* timeFaults({ stop, restart, ...template }: Template): Faults {
+  if (needsLease(template) && stop.graceMs > singletonGraceMsMax) {
+    const message = "a singleton must have stopped before its node's lease counts as over";
+    yield fault(["stop", "graceMs"], message, `write a grace of at most ${singletonGraceMsMax / 1_000}s`);
+  }
+  if (restart.delayMs > restart.delayMaxMs)
+    yield fault(["restart", "delayMaxMs"], "the longest delay is shorter than the first", "raise it");
+}
+
+function* needFaults(template: Template): Faults {
+  const needs = needsOf(template, undefined);
+  if (needs.length > needsMax)
+    yield fault(
+      [],
+      `there are too many secrets, ports and mounts: at most ${needsMax} together`,
+      "put several values into one secret",
+    );
+  if (needs.some((need) => jsonBytes(need) > needBytesMax))
+    yield fault([], "the path of a program, secret or mount is too long", "keep it within 1 KiB");
+}

@@ -1,0 +1,43 @@
+/** The secrets that a template names. */
+import { parseSecretReference, type SecretReference } from "../../config/references.ts";
+import type { Template } from "./spec.ts";
+
+/** `${secrets:db}` of the tenant acme is the secret `tenants/acme/db`. */
+export const inTenant = (path: string, tenant: string | null | undefined): string =>
+  typeof tenant === "string" ? `tenants/${tenant}/${path}` : path;
+
+/** An escaped `${`, or a reference with its inside as the group. */
+export const secretPieces = /\$\$\{|\$\{secrets:([^{}]*)\}/g;
+
+export const referencesIn = (texts: readonly string[], tenant: string | null | undefined): readonly SecretReference[] =>
+  texts.flatMap((text) =>
+    [...text.matchAll(secretPieces)].flatMap(([, inner = ""]) => {
+      const reference = parseSecretReference(inner);
+      return reference === null ? [] : { ...reference, path: inTenant(reference.path, tenant) };
+    }),
+  );
+
+/** What a running instance cannot be given anew. */
+export const startTextsOf = ({ environment, vm, health, readiness }: Template): readonly string[] => [
+  ...Object.values(environment),
+  vm?.userData ?? "",
+  ...[health, readiness].flatMap((check) => Object.values(check?.headers ?? {})),
+];
+
+export const referencesOf = (template: Template, tenant: string | null | undefined): readonly SecretReference[] =>
+  referencesIn([...startTextsOf(template), ...template.files.map(({ content }) => content)], tenant);
+
+export const secretPathsOf = (template: Template, tenant: string | null | undefined): readonly string[] => [
+  ...new Set(referencesOf(template, tenant).map(({ path }) => path)),
+];
+
+/** Without those of which it names only fixed versions. */
+export const newestPathsOf = (template: Template, tenant: string | null | undefined): readonly string[] =>
+  newestPathsIn(referencesOf(template, tenant));
+
+export const newestPathsIn = (references: readonly SecretReference[]): readonly string[] =>
+  references.flatMap(({ path, version }) => (version === undefined ? path : []));
+
+/** `path@version#field`. */
+export const referenceText = ({ path, version, field }: SecretReference): string =>
+  `${path}${version === undefined ? "" : `@${version}`}${field === undefined ? "" : `#${field}`}`;

@@ -1,0 +1,62 @@
+/** What a tenant's own people may run. The cluster's operators are not bound by it. */
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { templateOf } from "../placement/decide.ts";
+import type { PlacementRow } from "../placement/state.ts";
+import type { Template, WorkloadSpec } from "../spec/spec.ts";
+import type { Policy } from "./events.ts";
+import { noTenant, tenants } from "./state.ts";
+
+/** No processes: they share their node's network, and only a root agent confines them. */
+export const defaultPolicy: Policy = { kinds: ["container", "vm"], pools: ["default"], priorityMax: 50 };
+
+export const specRefusal = (
+  world: World,
+  caller: Identity,
+  { template, constraints: { pool }, priority }: WorkloadSpec,
+): Rejection | null =>
+  refusal(world, caller, (policy) => [
+    ...isolationFaults(policy, template),
+    ...(template.resources.cpuMillis > 0 && template.resources.memoryBytes > 0 ? [] : ["0 cpu or memory, which no quota counts"]),
+    ...(template.volumes.some(({ driver, location }) => driver !== "nfs" && location) ? ["a volume's location"] : []),
+    ...(policy.pools.includes(pool) ? [] : [`the pool ${pool}`]),
+    ...(priority <= policy.priorityMax ? [] : [`a priority above ${policy.priorityMax}`]),
+  ]);
+
+/** A shell in a process that an operator runs for the tenant would be a shell on the node. */
+export const execRefusal = (world: World, caller: Pick<Identity, "name">, placement: PlacementRow): Rejection | null =>
+  refusal(world, caller, (policy) => {
+    const template = templateOf(world, placement);
+    return template === undefined ? ["an instance that has ended"] : isolationFaults(policy, template);
+  });
+
+/** The same for a volume at rest. */
+export const isolationRefusal = (world: World, caller: Pick<Identity, "name">, template: Template): Rejection | null =>
+  refusal(world, caller, (policy) => isolationFaults(policy, template));
+
+const isolationFaults = ({ kinds }: Policy, { kind, mounts, user, volumes }: Template): readonly string[] => [
+  ...(kinds.includes(kind) ? [] : [`the kind ${kind}`]),
+  ...(mounts.length === 0 ? [] : ["mounts of a node's folders"]),
+  ...(volumes.some(({ driver }) => driver === "nfs") ? ["a volume that names an NFS server"] : []),
+  ...(kind === "process" && user !== undefined ? ["a process that names its user"] : []),
+];
+
+function refusal(
+  world: World,
+  caller: Pick<Identity, "name">,
+  faultsOf: (policy: Policy) => readonly string[],
+): Rejection | null {
+  const tenant = tenantOf(caller);
+  if (tenant === undefined) return null;
+  const row = world.get(tenants, tenant)?.row;
+  if (row === undefined) return noTenant(tenant);
+  const faults = faultsOf(row.policy ?? defaultPolicy);
+  if (faults.length === 0) return null;
+  return reject(
+    "forbidden",
+    `the people of tenant ${tenant} may not use ${faults.join(", or ")}`,
+    `see what they may: aether tenant show ${tenant}`,
+  );
+}

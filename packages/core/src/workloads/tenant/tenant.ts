@@ -1,0 +1,22 @@
+import { declaredBackup } from "../../kernel/declared-backup.ts";
+import { defineNoun } from "../../kernel/noun.ts";
+import { tenantRules } from "./decide.ts";
+import { Tenant, tenantEvents, TenantSet } from "./events.ts";
+import { grantsLevel, hasGrants } from "./grants.ts";
+import { evolveTenant, tenants } from "./state.ts";
+
+export const tenant = defineNoun({
+  ...tenants,
+  events: tenantEvents,
+  commands: tenantRules,
+  evolve: evolveTenant,
+  backup: {
+    ...declaredBackup(
+      "tenants",
+      Tenant,
+      (id, row) => TenantSet.of(id, { tenant: row }),
+      () => "a restore removes no tenants: their people and removed workloads stay",
+    ),
+    level: (wanted) => (hasGrants(wanted as Tenant) ? grantsLevel : 0),
+  },
+});

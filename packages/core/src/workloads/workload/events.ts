@@ -1,0 +1,67 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
+import { WorkloadSpec } from "../spec/spec.ts";
+
+const first = { v: 1, level: 3 } as const;
+
+/** A new workload is wanted running. */
+export const WorkloadDeclared = defineEvent({ ...first, type: "WorkloadDeclared", fields: { spec: WorkloadSpec } });
+export const WorkloadStarted = defineEvent({ ...first, type: "WorkloadStarted", fields: {} });
+export const WorkloadStopped = defineEvent({ ...first, type: "WorkloadStopped", fields: {} });
+export const WorkloadRestarted = defineEvent({ ...first, type: "WorkloadRestarted", fields: {} });
+export const WorkloadRemoved = defineEvent({ ...first, type: "WorkloadRemoved", fields: {} });
+export const WorkloadRecovered = defineEvent({ ...first, type: "WorkloadRecovered", fields: {} });
+/** There is no way back: when nothing of it runs, its volumes and its row are deleted. */
+export const WorkloadPurgeOrdered = defineEvent({ ...first, type: "WorkloadPurgeOrdered", fields: {} });
+export const WorkloadPurged = defineEvent({ ...first, type: "WorkloadPurged", fields: {} });
+/** It has been removed for long enough to be purged, but has volumes. */
+export const WorkloadRetained = defineEvent({ ...first, type: "WorkloadRetained", fields: {} });
+/** No placement runs these any more. */
+export const WorkloadRevisionsDropped = defineEvent({
+  ...first,
+  type: "WorkloadRevisionsDropped",
+  fields: { revisions: Schema.Array(Index) },
+});
+export const WorkloadScheduled = defineEvent({ ...first, type: "WorkloadScheduled", fields: { next: Timestamp } });
+export const WorkloadRunDue = defineEvent({ ...first, type: "WorkloadRunDue", fields: { dueAt: Timestamp, next: Timestamp } });
+/** Every instance of a job has finished. */
+export const WorkloadRunEnded = defineEvent({
+  ...first,
+  type: "WorkloadRunEnded",
+  fields: { outcome: Schema.Literals(["succeeded", "failed"]) },
+});
+
+/** The deployments that were requested `at` one time, and the job's place in their blueprint. */
+const order = { deployments: listOf(text(40), 32), at: Timestamp, position: Index };
+/** The spec that an application's job gets with these deployments. Null: it is removed with them. */
+const Staged = Schema.Struct({ ...order, spec: Schema.NullOr(WorkloadSpec) });
+export type Staged = typeof Staged.Type;
+
+export const WorkloadStaged = defineEvent({ type: "WorkloadStaged", v: 1, level: 6, fields: { staged: Schema.NullOr(Staged) } });
+/** What was staged follows in this entry. `previous`: the spec that a rollback of these deployments brings back. */
+export const WorkloadReleased = defineEvent({
+  type: "WorkloadReleased",
+  v: 1,
+  level: 6,
+  fields: { ...order, previous: Schema.NullOr(WorkloadSpec) },
+});
+
+export const workloadEvents = [
+  WorkloadDeclared,
+  WorkloadStarted,
+  WorkloadStopped,
+  WorkloadRestarted,
+  WorkloadRemoved,
+  WorkloadRecovered,
+  WorkloadPurgeOrdered,
+  WorkloadPurged,
+  WorkloadRetained,
+  WorkloadRevisionsDropped,
+  WorkloadScheduled,
+  WorkloadRunDue,
+  WorkloadRunEnded,
+  WorkloadStaged,
+  WorkloadReleased,
+];
+export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

@@ -1,0 +1,64 @@
+/** What a restore would do to running workloads, and which artifacts it counts on. */
+import { agents } from "../../cluster/agent/state.ts";
+import { isDesiredArtifact } from "../artifact/restore.ts";
+import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
+import { nodeClasses } from "../../metal/objects/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { World } from "../../kernel/world.ts";
+import { artifactsOf } from "../spec/artifacts.ts";
+import type { Desired } from "./restore.ts";
+import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
+
+type Planned = Pick<PlannedThing, "noun" | "id" | "wanted">;
+
+/** `reduced`: it loses instances. `moved`: those on nodes that no longer match go elsewhere. */
+export function disruptedWorkloads(world: World, things: readonly Planned[]) {
+  const disrupted = things.flatMap(({ noun, id: name, wanted }) => {
+    const now = noun === workloads.name ? world.get(workloads, name)?.row : undefined;
+    const effect = now?.wanted === "running" ? effectOn(now, wanted as Desired | undefined) : null;
+    return effect === null ? [] : [{ name, effect }];
+  });
+  const named = new Set(disrupted.map(({ name }) => name));
+  return [
+    ...disrupted,
+    ...[...idledWorkloads(world, things)].filter((name) => !named.has(name)).map((name) => ({ name, effect: "moved" as const })),
+  ];
+}
+
+/** Those on nodes whose class would run none. Placements are given by name, because they build on workloads. */
+function idledWorkloads(world: World, things: readonly Planned[]): ReadonlySet<string> {
+  const isIdle = ({ noun, wanted }: Planned) =>
+    noun === nodeClasses.name && (wanted as { spec?: { runsWorkloads?: boolean } } | undefined)?.spec?.runsWorkloads === false;
+  const idle = new Set(things.filter(isIdle).map(({ id }) => id));
+  const nodes = idle.size === 0 ? [] : world.by(agents, "standing", "active").filter(({ row }) => idle.has(row.profile.class));
+  return new Set(
+    nodes.flatMap(({ id }) => world.by<{ readonly workload: string }>("placement", "node", id).map(({ row }) => row.workload)),
+  );
+}
+
+function effectOn(row: WorkloadRow, then: Desired | undefined) {
+  const now = row.spec;
+  if (then?.state !== "running") return wantsInstances(row) || now.schedule !== undefined ? ("stopped" as const) : null;
+  if (!wantsInstances(row)) return null;
+  if (!isSameJson(now.template, then.spec.template)) return "replaced" as const;
+  if (now.type !== "daemon" && then.spec.replicas < now.replicas) return "reduced" as const;
+  return isSameJson(now.constraints, then.spec.constraints) ? null : ("moved" as const);
+}
+
+/** A plan holds a volume only if the cluster has it no longer. */
+export const missingVolumes = (things: readonly Planned[]): readonly string[] =>
+  things.flatMap(({ noun, id, wanted }) =>
+    noun === "volume" && (wanted as { used: boolean } | undefined)?.used === true ? [id] : [],
+  );
+
+/** File names by digest: of the backup's artifacts, and of those that the planned workloads name. */
+export function neededArtifacts(backup: readonly Planned[], planned: readonly Planned[]): ReadonlyMap<string, string> {
+  const files = new Map<string, string>();
+  for (const { noun, id, wanted } of backup)
+    if (noun === "artifact" && isDesiredArtifact(wanted)) files.set(id, wanted.tags[0].file);
+  for (const { noun, wanted } of planned) {
+    if (noun !== workloads.name || wanted === undefined) continue;
+    for (const { digest, name } of artifactsOf((wanted as Desired).spec.template)) files.set(digest, name);
+  }
+  return files;
+}

@@ -1,0 +1,63 @@
+/** A workload in a backup. One that the backup lacks is removed, never purged: it can be recovered, and keeps its volumes. */
+import * as Schema from "effect/Schema";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { decoded } from "../../kernel/declared-backup.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { BackupCodec } from "../../kernel/noun.ts";
+import { levelOfSpec } from "../spec/level.ts";
+import { specFaults } from "../spec/rules.ts";
+import { WorkloadSpec } from "../spec/spec.ts";
+import { WorkloadDeclared, WorkloadRecovered, WorkloadRemoved, WorkloadStarted, WorkloadStopped } from "./events.ts";
+import type { WorkloadRow } from "./state.ts";
+import { isRemoved } from "./transitions.ts";
+
+const Desired = Schema.Struct({ spec: WorkloadSpec, state: Schema.Literals(["running", "stopped", "removed"]) });
+export type Desired = typeof Desired.Type;
+
+export const workloadBackup: BackupCodec<WorkloadRow> = {
+  folder: "workloads",
+  v: 1,
+  upcast: {},
+  wanted: (row): Desired => ({ spec: row.spec, state: desiredState(row) }),
+  observed: ({ spec: _spec, ...observed }) => observed,
+  row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
+  level: (wanted) => levelOfSpec((wanted as Desired).spec),
+  restore: (id, now, wanted) => {
+    // A release that the cluster has is left to its service, which stops nothing that has traffic.
+    if (now?.spec.service !== undefined) return [];
+    if (wanted === undefined) return now === undefined || isRemoved(now.wanted) ? [] : [WorkloadRemoved.of(id, {})];
+    return decoded(
+      Desired,
+      wanted,
+      (desired) => obstacle(now, desired.spec) ?? specFaults(desired.spec)[0]?.message ?? eventsTo(id, now, desired),
+    );
+  },
+};
+
+/** A job that has finished must not run again in a cluster made from the backup, and only a deployment starts one with `before`. */
+function desiredState({ wanted, outcome, spec }: WorkloadRow): Desired["state"] {
+  if (isRemoved(wanted)) return "removed";
+  return wanted === "stopped" || spec.before !== undefined || (outcome !== null && spec.schedule === undefined)
+    ? "stopped"
+    : "running";
+}
+
+/** Why this row cannot take this spec. */
+export function obstacle(row: WorkloadRow | undefined, spec: WorkloadSpec): string | undefined {
+  if (row === undefined) return undefined;
+  if (row.wanted === "purged") return "it is being purged";
+  if (spec.service !== undefined && row.spec.service !== spec.service) return "it is no release of that service";
+  if (row.spec.tenant !== spec.tenant) return "its tenant cannot change";
+  return row.spec.type === spec.type ? undefined : `it is a ${row.spec.type}, and its type cannot change`;
+}
+
+export function eventsTo(id: string, row: WorkloadRow | undefined, { spec, state }: Desired): readonly DomainEvent[] {
+  const from = row?.wanted ?? "running";
+  const events: DomainEvent[] = row !== undefined && isSameJson(row.spec, spec) ? [] : [WorkloadDeclared.of(id, { spec })];
+  if (from === state) return events;
+  if (from === "removed") events.push(WorkloadRecovered.of(id, {}));
+  if (state === "running") events.push(WorkloadStarted.of(id, {}));
+  else if (state === "removed") events.push(WorkloadRemoved.of(id, {}));
+  else if (from === "running") events.push(WorkloadStopped.of(id, {}));
+  return events;
+}

@@ -1,0 +1,154 @@
+/** A workload: what an operator wants to run. Where it runs is in its placements. */
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import type { Table } from "../../kernel/world.ts";
+import { artifactsOf } from "../spec/artifacts.ts";
+import { repositorySecretsOf } from "../spec/backup.ts";
+import { portKey } from "../spec/needs.ts";
+import { secretPathsOf } from "../spec/secrets.ts";
+import type { Template, WorkloadSpec } from "../spec/spec.ts";
+import type { Staged, WorkloadEvent, WorkloadReleased } from "./events.ts";
+import { allows, workloadTransitions, type Step, type Wanted } from "./transitions.ts";
+
+export interface WorkloadRow {
+  readonly spec: WorkloadSpec;
+  readonly wanted: Wanted;
+  /** The index of its first entry. Earlier entries under its name are about another workload. */
+  readonly created: number;
+  /** When an operator last changed it. */
+  readonly since: number;
+  readonly revision: number;
+  /** Templates that placements may still run. */
+  readonly earlier: readonly { readonly revision: number; readonly template: Template }[];
+  readonly run: number;
+  /** Of a job whose run has ended. */
+  readonly outcome: "succeeded" | "failed" | null;
+  /** Of a scheduled job: the due time of its run, and the next. */
+  readonly dueAt: number | null;
+  readonly nextRunAt: number | null;
+  readonly purgeAt: number | null;
+  /** Of an application's job: what deployments under way will bring, and what brought its spec. */
+  readonly staged?: Staged;
+  readonly released?: Omit<typeof WorkloadReleased.Type, "type" | "v" | "id">;
+}
+
+const removedKeptMs = 7 * 86_400_000;
+
+export const workloads: Table<
+  WorkloadRow,
+  "application" | "artifact" | "backupSecret" | "port" | "secret" | "service" | "tenant" | "type" | "uses"
+> = {
+  name: "workload",
+  indexes: {
+    application: ({ spec }) => (spec.application === undefined ? [] : [spec.application]),
+    artifact: ({ spec, earlier, staged, released }) =>
+      [spec, ...earlier, staged?.spec, released?.previous].flatMap((each) =>
+        each == null ? [] : artifactsOf(each.template).map(({ digest }) => digest),
+      ),
+    backupSecret: ({ spec }) => repositorySecretsOf(spec.backup, spec.tenant),
+    port: ({ spec, earlier }) => [
+      ...new Set(
+        [spec, ...earlier].flatMap(({ template }) =>
+          template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol))),
+        ),
+      ),
+    ],
+    secret: ({ spec, earlier }) => [
+      ...new Set([spec, ...earlier].flatMap(({ template }) => secretPathsOf(template, spec.tenant))),
+    ],
+    tenant: ({ spec }) => (spec.tenant === undefined ? [] : [spec.tenant]),
+    service: ({ spec }) => (spec.service === undefined ? [] : [spec.service]),
+    type: ({ spec }) => [spec.type],
+    uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => template.uses ?? []))],
+  },
+  due: (row) => row.purgeAt ?? (wantsInstances(row) ? null : row.nextRunAt),
+};
+
+/** A job wants them only during a run. */
+export const wantsInstances = ({ wanted, outcome, dueAt, spec }: WorkloadRow): boolean =>
+  wanted === "running" && outcome === null && (spec.schedule === undefined || dueAt !== null);
+
+/** The first due time that has passed while a run has not ended. */
+export const overdueSince = (row: WorkloadRow, now: number): number | undefined =>
+  wantsInstances(row) && row.nextRunAt !== null && row.nextRunAt < now ? row.nextRunAt : undefined;
+
+export const templateAt = (row: WorkloadRow, revision: number): Template | undefined =>
+  (revision === row.revision ? row.spec : row.earlier.find((each) => each.revision === revision))?.template;
+
+export function evolveWorkload(
+  row: WorkloadRow | undefined,
+  event: WorkloadEvent,
+  { at, index }: EventContext,
+): WorkloadRow | undefined {
+  if (event.type === "WorkloadDeclared") return declared(row, event.spec, at, index);
+  if (row === undefined) throw new Error(`${event.type} of workload ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "WorkloadStarted":
+      return nextRun(step(row, event.type, at), null);
+    case "WorkloadRestarted":
+      return nextRun(step(row, event.type, at), row.spec.schedule === undefined ? null : at);
+    case "WorkloadStopped":
+    case "WorkloadRecovered":
+    case "WorkloadPurgeOrdered":
+      return { ...step(row, event.type, at), nextRunAt: null };
+    case "WorkloadRemoved":
+      return { ...step(unstaged(row), event.type, at), nextRunAt: null };
+    case "WorkloadStaged":
+      return { ...unstaged(row), ...(event.staged && { staged: event.staged }) };
+    case "WorkloadReleased": {
+      const { type: _type, v: _v, id: _id, ...released } = event;
+      return { ...unstaged(row), released };
+    }
+    case "WorkloadRetained":
+      return { ...row, purgeAt: null };
+    case "WorkloadPurged":
+      return undefined;
+    case "WorkloadRevisionsDropped":
+      return { ...row, earlier: row.earlier.filter(({ revision }) => !event.revisions.includes(revision)) };
+    case "WorkloadScheduled":
+      return { ...row, nextRunAt: event.next };
+    case "WorkloadRunDue":
+      return { ...nextRun(row, event.dueAt), nextRunAt: event.next };
+    case "WorkloadRunEnded":
+      return { ...row, outcome: event.outcome };
+    default:
+      throw foreignEvent("workload", event);
+  }
+}
+
+function declared(before: WorkloadRow | undefined, spec: WorkloadSpec, since: number, created: number): WorkloadRow {
+  if (before === undefined)
+    return {
+      spec,
+      wanted: "running",
+      created,
+      since,
+      revision: 1,
+      earlier: [],
+      run: 1,
+      outcome: null,
+      dueAt: null,
+      nextRunAt: null,
+      purgeAt: null,
+    };
+  const {
+    revision,
+    earlier,
+    spec: { template, schedule },
+  } = before;
+  const row = { ...before, spec, since, nextRunAt: isSameJson(schedule, spec.schedule) ? before.nextRunAt : null };
+  if (isSameJson(template, spec.template)) return row;
+  const revised = { ...row, revision: revision + 1, earlier: [...earlier, { revision, template }] };
+  // A scheduled job takes the new template at its next due time.
+  return spec.schedule === undefined ? nextRun(revised, null) : revised;
+}
+
+const unstaged = ({ staged: _staged, ...row }: WorkloadRow): WorkloadRow => row;
+
+const nextRun = (row: WorkloadRow, dueAt: number | null): WorkloadRow => ({ ...row, run: row.run + 1, outcome: null, dueAt });
+
+function step(row: WorkloadRow, event: Step, at: number): WorkloadRow {
+  if (!allows(row.wanted, event)) throw new Error(`${event} is not legal for a workload that is ${row.wanted}`);
+  const wanted = workloadTransitions[event].to;
+  return { ...row, wanted, since: at, purgeAt: wanted === "removed" ? at + removedKeptMs : null };
+}
