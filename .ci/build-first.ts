@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { compileCache } from "../packages/cli/src/testing/built-command.ts";
-import { daemonNodeOptions } from "../packages/node/src/process/node-options.ts";
+import { daemonNodeOptions } from "../packages/node/src/base/process/node-options.ts";
 
 export const setup = (): void => {
   // The runner of suites builds once for all its jobs.

@@ -7,7 +7,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, r
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
 import { writeStubs } from "../packages/compat/src/stubs.ts";
-import { bundlePage } from "../packages/node/src/dashboard-page/bundle.ts";
+import { bundlePage } from "../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { listContents } from "./package/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "./package/notices.ts";
 

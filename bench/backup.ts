@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { closeSync, mkdtempSync, openSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
+import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import type { BackupData, Window } from "./results.ts";
 import { windowOf } from "./snapshot.ts";
 import { pause, say, type Stage } from "./stage.ts";

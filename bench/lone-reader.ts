@@ -4,8 +4,8 @@
  */
 import { Packr } from "msgpackr";
 import { WebSocket } from "ws";
-import type { StreamClient, StreamRead } from "@aether/node/internal/client/stream-client";
-import { websocketTls, type ClientTlsOptions } from "@aether/node/internal/identity/tls";
+import type { StreamClient, StreamRead } from "@aether/node/internal/cluster/client/stream-client";
+import { websocketTls, type ClientTlsOptions } from "@aether/node/internal/base/pki/tls";
 
 const codec = new Packr({ useRecords: false, int64AsType: "number" });
 /** How often the leader is looked for: it may be elected just now. */

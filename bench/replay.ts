@@ -1,7 +1,7 @@
 /** Replay of events on one core: bench/apply.ts, which runs without a cluster but as a daemon's process, and what it printed. */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
+import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import type { ReplayData } from "./results.ts";
 
 const program = join(import.meta.dirname, "apply.ts");

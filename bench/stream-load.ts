@@ -12,8 +12,8 @@ import {
   type StreamAnswer,
   type StreamClient,
   type StreamRead,
-} from "@aether/node/internal/client/stream-client";
-import { clientTls } from "@aether/node/internal/identity/tls";
+} from "@aether/node/internal/cluster/client/stream-client";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { openLoneReader } from "./lone-reader.ts";
 
 const { values } = parseArgs({

@@ -10,8 +10,8 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openStreamClient } from "@aether/node/internal/client/stream-client";
-import { clientTls } from "@aether/node/internal/identity/tls";
+import { openStreamClient } from "@aether/node/internal/cluster/client/stream-client";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { type ClusterHarness, makeClusterHarness } from "@aether/node/internal/testing/cluster-harness";
 import { machineLine } from "./machine.ts";
 import { readStamps, type Stamp, stampedBuild, type Step } from "./stamped-build.ts";

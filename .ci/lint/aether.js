@@ -164,17 +164,17 @@ const purityRule = {
 const ownHttpClients = [
   "cloud/src/http/outbound.ts",
   "cli/src/login/members.ts",
-  "node/src/agent/artifact-cache.ts",
-  "node/src/agent/entrance/builtin/",
-  "node/src/agent/resources/health-check.ts",
-  "node/src/agent/runtime/vm/firecracker.ts",
-  "node/src/artifacts/service.ts",
-  "node/src/backup/peer-repository.ts",
-  "node/src/client/",
-  "node/src/enrolment/exchange.ts",
-  "node/src/install-client/client.ts",
-  "node/src/management/connection.ts",
-  "node/src/member/peer-http.ts",
+  "node/src/agent/workloads/artifacts/cache.ts",
+  "node/src/agent/delivery/ingress/builtin/",
+  "node/src/agent/workloads/resources/health-check.ts",
+  "node/src/agent/workloads/runtime/vm/firecracker.ts",
+  "node/src/workloads/artifacts/service.ts",
+  "node/src/cluster/backup/peer-repository.ts",
+  "node/src/cluster/client/",
+  "node/src/cluster/enrolment/exchange.ts",
+  "node/src/installer/client.ts",
+  "node/src/fencing/bmc/connection.ts",
+  "node/src/cluster/member/peer-http.ts",
 ];
 
 const oneHttpClientRule = {

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { finalExitCodes } from "../../packages/node/src/process/exit-codes.ts";
+import { finalExitCodes } from "../../packages/node/src/base/process/exit-codes.ts";
 import { parseUnit } from "../../packages/node/src/testing/unit-file.ts";
 import { makeDebianPackage } from "./debian.ts";
 import type { Arch } from "./platform.ts";

@@ -2,13 +2,13 @@
 
 /** Tests of `npm test` that cannot run without a program. Where it is missing, they are left out and named. */
 export const programsNeeded: Readonly<Record<string, readonly string[]>> = {
-  git: ["packages/node/src/artifacts/artifacts.test.ts"],
+  git: ["packages/node/src/workloads/artifacts/artifacts.test.ts"],
   openssl: [
     "packages/cloud/src/secrets/vault.test.ts",
-    "packages/node/src/artifacts/artifacts.test.ts",
-    "packages/node/src/certificates/authority.test.ts",
+    "packages/node/src/workloads/artifacts/artifacts.test.ts",
+    "packages/node/src/delivery/certificates/authority.test.ts",
   ],
-  curl: ["packages/node/src/enrolment/user-data.test.ts"],
+  curl: ["packages/node/src/cluster/enrolment/user-data.test.ts"],
 };
 
 /** The only skips that `npm run test:all` accepts: a part of the test's title, and why no installed tool would help. */

@@ -1,9 +1,9 @@
 /** The shipped agent, with a record of its dials and leases, and a connection that can be cut. */
 import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Agent } from "@aether/node/internal/agent/agent";
-import { makeDial } from "@aether/node/internal/agent/dial";
+import { makeDial } from "@aether/node/internal/agent/link/dial";
 import type { AgentIdentity, AgentPorts, Orders } from "@aether/node/internal/agent/ports";
-import { ownView } from "@aether/node/internal/agent/view";
+import { ownView } from "@aether/node/internal/agent/link/view";
 import { startTestAgent } from "@aether/node/internal/testing/test-agent";
 import { inTurn } from "./dial-turns.ts";
 import { after } from "./fleet-timers.ts";

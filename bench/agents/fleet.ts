@@ -6,9 +6,9 @@ import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/comm
 import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
-import { makeKey, makeToken } from "@aether/node/internal/agent/keys";
-import { openStreamClient, type StreamClient } from "@aether/node/internal/client/stream-client";
-import { clientTls, type TlsMaterial } from "@aether/node/internal/identity/tls";
+import { makeKey, makeToken } from "@aether/node/internal/agent/link/keys";
+import { openStreamClient, type StreamClient } from "@aether/node/internal/cluster/client/stream-client";
+import { clientTls, type TlsMaterial } from "@aether/node/internal/base/pki/tls";
 import { joinTestAgent } from "@aether/node/internal/testing/test-agent";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { ask } from "../member-http.ts";

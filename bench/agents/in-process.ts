@@ -6,10 +6,10 @@ import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { JoinAgent, LabelAgent, ReportAgent } from "@aether/core/internal/cluster/agent/commands";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
-import { secretHash } from "@aether/node/internal/agent/keys";
-import type { Accepted } from "@aether/node/internal/sessions/hub";
-import type { AgentCertificate } from "@aether/node/internal/sessions/ports";
-import { Lab } from "@aether/node/internal/sessions/testing/lab";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
+import type { Accepted } from "@aether/node/internal/cluster/agent-sessions/hub";
+import type { AgentCertificate } from "@aether/node/internal/cluster/agent-sessions/ports";
+import { Lab } from "@aether/node/internal/cluster/agent-sessions/testing/lab";
 import type { InProcessStep } from "./figures.ts";
 import { beatText } from "./sample.ts";
 

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { beatMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
-import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
+import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import type { BenchCluster } from "../load.ts";
 import { residentMiB } from "../process-costs.ts";

@@ -1,5 +1,5 @@
 /** How the bench of agents drives work, and reads what it costs other processes. */
-import { readOpenFilesMax } from "@aether/node/internal/process/usage";
+import { readOpenFilesMax } from "@aether/node/internal/base/process/usage";
 import { inspect } from "../inspector.ts";
 import { cpuMsOf, residentMiB } from "../process-costs.ts";
 import { pause, say } from "../stage.ts";

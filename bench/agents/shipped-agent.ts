@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import { endWork } from "@aether/node/internal/agent/resources/end-work";
-import { logName } from "@aether/node/internal/agent/runtime/shim";
-import { textIn } from "@aether/node/internal/agent/telemetry/reading";
-import { agentFolder } from "@aether/node/internal/configuration/agent-folder";
-import { agentNodeOptions } from "@aether/node/internal/process/node-options";
+import { endWork } from "@aether/node/internal/agent/workloads/resources/end-work";
+import { logName } from "@aether/node/internal/agent/workloads/runtime/shim";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import type { Fleet } from "./fleet.ts";
 

@@ -1,6 +1,6 @@
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
-import { assignmentOf } from "@aether/node/internal/agent/runtime/testing/task";
-import { emptyView } from "@aether/node/internal/agent/view";
+import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/testing/task";
+import { emptyView } from "@aether/node/internal/agent/link/view";
 import { expect, it } from "vitest";
 import { Bidder } from "./bidder.ts";
 import type { AuctionsData } from "./figures.ts";

@@ -4,7 +4,7 @@ import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import type { TlsMaterial } from "@aether/node/internal/identity/tls";
+import type { TlsMaterial } from "@aether/node/internal/base/pki/tls";
 import { Kind } from "@aether/raft/internal/types";
 import { decodeEntry } from "@aether/store/internal/events/entry-codec";
 import type { AetherCluster } from "../aether-cluster.ts";

@@ -1,8 +1,8 @@
 /** The part `dashboard`: Chromium opens the page of a real local cluster, and then that of a large fleet whose stream is made up. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { pageFiles } from "@aether/node/internal/dashboard-page/files";
-import { serveLargeFleet } from "@aether/node/internal/dashboard-page/testing/large-fleet";
+import { pageFiles } from "@aether/node/internal/monitoring/dashboard-page/files";
+import { serveLargeFleet } from "@aether/node/internal/monitoring/dashboard-page/testing/large-fleet";
 import type { Browser } from "playwright-core";
 import { Tab } from "../../packages/cli/src/dashboard-page/testing/tab.ts";
 import { openBrowser } from "../../packages/cli/src/deploy/testing/browser.ts";

@@ -6,7 +6,7 @@ import { execFile, execFileSync, spawn, spawnSync, type ChildProcess } from "nod
 import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import { placeOf } from "../aether-cluster.ts";
 import { runLoad, runProbe, runReader, type BenchCluster } from "../load.ts";

@@ -8,7 +8,7 @@ import { SetPool } from "@aether/core/internal/workloads/pool/commands";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import { sendSignal } from "@aether/node/internal/agent/runtime/processes";
+import { sendSignal } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/internal/chaos/workloads/local-cluster";
 import { checkWrites, parseWrites, writeOnce } from "@aether/sim/internal/chaos/workloads/writes";

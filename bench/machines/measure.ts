@@ -4,11 +4,11 @@ import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/end
 import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
 import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import { slotsSetting } from "@aether/core/internal/metal/machine/limits";
-import { makeDial } from "@aether/node/internal/agent/dial";
-import { makeToken } from "@aether/node/internal/agent/keys";
-import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/installs/testing/fake-installer";
-import { bootFakeSystem } from "@aether/node/internal/installs/testing/fake-system";
-import { workerClass } from "@aether/node/internal/installs/testing/worker-fleet";
+import { makeDial } from "@aether/node/internal/agent/link/dial";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
+import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
+import { bootFakeSystem } from "@aether/node/internal/metal/installs/testing/fake-system";
+import { workerClass } from "@aether/node/internal/metal/installs/testing/worker-fleet";
 import { eventually, type ClusterHarness } from "@aether/node/internal/testing/cluster-harness";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { inParallel, latency, step } from "../agents/meters.ts";

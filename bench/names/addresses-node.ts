@@ -5,8 +5,8 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { clearAddresses } from "@aether/node/internal/agent/addresses/kernel";
-import { Rig } from "@aether/node/internal/agent/addresses/testing/rig";
+import { clearAddresses } from "@aether/node/internal/agent/delivery/addresses/kernel";
+import { Rig } from "@aether/node/internal/agent/delivery/addresses/testing/rig";
 import type { AddressesData } from "./figures.ts";
 
 const [rounds = 0, seconds = 0] = process.argv.slice(2).map(Number);

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { toolEnvironment } from "@aether/node/internal/agent/runtime/tool";
+import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/tool";
 import type { Stage } from "../stage.ts";
 import type { AddressesData } from "./figures.ts";
 

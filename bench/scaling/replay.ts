@@ -6,7 +6,7 @@ import { loadForecaster } from "@aether/core/internal/delivery/scaling/forecast"
 import { History, historyMinutes } from "@aether/core/internal/delivery/scaling/history";
 import { policyDefaults } from "@aether/core/internal/delivery/scaling/policy";
 import { hourlyBursts } from "@aether/core/internal/delivery/scaling/testing/synthetic-load";
-import { shippedModel } from "@aether/node/internal/scaling/shipped-model";
+import { shippedModel } from "@aether/node/internal/delivery/scaling/shipped-model";
 import { sum } from "../statistics.ts";
 import type { Replayed, TraceReplay } from "./tables.ts";
 

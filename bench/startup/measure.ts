@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { agentNodeOptions } from "@aether/node/internal/process/node-options";
+import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { bootGuest, guestObstacle, type Guest } from "@aether/node/internal/testing/guest/guest";
 import { buildExampleImage } from "@aether/node/internal/testing/image-registry";
 import { step } from "../agents/meters.ts";

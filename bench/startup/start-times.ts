@@ -9,13 +9,13 @@ import type { PlacementReport } from "@aether/core/internal/workloads/placement/
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { bootClock } from "@aether/node/internal/agent/boot-clock";
 import { NodeWork } from "@aether/node/internal/agent/node-work";
-import { endWork } from "@aether/node/internal/agent/resources/end-work";
-import { Launcher } from "@aether/node/internal/agent/runtime/launcher";
-import { logName } from "@aether/node/internal/agent/runtime/shim";
-import { assignmentOf } from "@aether/node/internal/agent/runtime/testing/task";
-import { textIn } from "@aether/node/internal/agent/telemetry/reading";
-import { emptyView } from "@aether/node/internal/agent/view";
-import { agentFolder } from "@aether/node/internal/configuration/agent-folder";
+import { endWork } from "@aether/node/internal/agent/workloads/resources/end-work";
+import { Launcher } from "@aether/node/internal/agent/workloads/runtime/launcher";
+import { logName } from "@aether/node/internal/agent/workloads/runtime/shim";
+import { assignmentOf } from "@aether/node/internal/agent/workloads/runtime/testing/task";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { emptyView } from "@aether/node/internal/agent/link/view";
+import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
 import type { StartTimes } from "./figures.ts";
 
 export interface Trial {

@@ -2,8 +2,8 @@
 import { execSync } from "node:child_process";
 import { join } from "node:path";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
-import { pidFile } from "@aether/node/internal/agent/runtime/container/podman";
-import { textIn } from "@aether/node/internal/agent/telemetry/reading";
+import { pidFile } from "@aether/node/internal/agent/workloads/runtime/container/podman";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { startTimes, type Trial } from "./start-times.ts";
 
 const [kind = "", rounds, withinMs, images = ""] = process.argv.slice(2);

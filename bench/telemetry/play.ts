@@ -4,10 +4,10 @@ import { globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { keptMeasureNames, roundMs } from "@aether/core/internal/monitoring/telemetry/measures";
-import { growthLeft } from "@aether/node/internal/process/spare-disk";
-import { Collector } from "@aether/node/internal/telemetry/collector";
-import { History, resolutions } from "@aether/node/internal/telemetry/history";
-import { sampleOf } from "@aether/node/internal/telemetry/testing/samples";
+import { growthLeft } from "@aether/node/internal/base/process/spare-disk";
+import { Collector } from "@aether/node/internal/monitoring/telemetry/collector";
+import { History, resolutions } from "@aether/node/internal/monitoring/telemetry/history";
+import { sampleOf } from "@aether/node/internal/monitoring/telemetry/testing/samples";
 import { sample } from "../agents/sample.ts";
 import type { TelemetryData } from "./tables.ts";
 

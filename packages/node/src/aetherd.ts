@@ -1,5 +1,5 @@
 /** `aetherd`: the daemon of a node. Everything it needs comes in one file or one environment variable. */
-import { becomeAgentProgram } from "./process/agent-program.ts";
+import { becomeAgentProgram } from "./base/process/agent-program.ts";
 
 /** The oldest node that runs this, as in packages/cli/bin/launch.js, which bin/aetherd.js hands over with. */
 const oldest = [22, 19] as const;

@@ -1,7 +1,7 @@
 /** `aether cp`: a tar archive through a stream. The receiving side unpacks it beside the target, and renames when all has arrived. */
 import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { channels } from "@aether/node/internal/agent/streams/stream-end";
+import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { bytesText } from "../node/profile.ts";
 import type { Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";

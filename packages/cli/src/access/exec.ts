@@ -1,7 +1,7 @@
 /** `aether exec` and `aether shell`. They differ in the terminal, which `shell` asks for when its own input is one. */
 import { spawnSync } from "node:child_process";
 import { finished } from "node:stream/promises";
-import { channels } from "@aether/node/internal/agent/streams/stream-end";
+import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import type { Run } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 import { findRunning } from "./instances.ts";

@@ -2,8 +2,8 @@
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import type { LogPosition } from "@aether/node/internal/agent/streams/hop";
-import { channels, type StreamEnd } from "@aether/node/internal/agent/streams/stream-end";
+import type { LogPosition } from "@aether/node/internal/agent/workloads/streams/hop";
+import { channels, type StreamEnd } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import type { Context } from "../context/contexts.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

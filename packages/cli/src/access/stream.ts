@@ -4,10 +4,10 @@ import type { AccessRequest, LogsRequest } from "@aether/core/internal/workloads
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { reasons, reject } from "@aether/core/internal/kernel/command";
 import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { hopOptions, type LogPosition } from "@aether/node/internal/agent/streams/hop";
-import { channels, StreamEnd } from "@aether/node/internal/agent/streams/stream-end";
-import { openHop } from "@aether/node/internal/client/open-hop";
-import { clientTls } from "@aether/node/internal/identity/tls";
+import { hopOptions, type LogPosition } from "@aether/node/internal/agent/workloads/streams/hop";
+import { channels, StreamEnd } from "@aether/node/internal/agent/workloads/streams/stream-end";
+import { openHop } from "@aether/node/internal/cluster/client/open-hop";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
 import type { WebSocket } from "ws";
 import type { Context } from "../context/contexts.ts";
 import { readCredentials } from "../context/credentials.ts";

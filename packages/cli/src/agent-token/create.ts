@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
-import { makeToken } from "@aether/node/internal/agent/keys";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
 import type { NodeAnswer, NodesAnswer } from "../context/api.ts";
 import { readCredentials } from "../context/credentials.ts";
 import { viewCluster, type MemberView } from "../members/members.ts";

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { parseToken, tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { secretHash } from "@aether/node/internal/agent/keys";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
 import type { Written } from "../context/api.ts";
 import { withAgents } from "../node/with-agents.ts";
 import type { Run } from "../shell/command.ts";

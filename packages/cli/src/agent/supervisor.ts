@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { closeSync, openSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "@aether/node/internal/agent/host";
-import { agentNodeOptions } from "@aether/node/internal/process/node-options";
+import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { findDaemon } from "../bundle/find-daemon.ts";
 import type { Shell } from "../shell/shell.ts";
 

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { moduleFiles } from "@aether/node/internal/release/modules";
+import { moduleFiles } from "@aether/node/internal/cluster/upgrade/modules";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { agentUnitText } from "./systemd.ts";
 

@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { chmodSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { systemFolder } from "@aether/node/internal/agent/folder";
-import { writeDurably } from "@aether/node/internal/member/durable-file";
-import { agentServiceSettings } from "@aether/node/internal/process/agent-unit";
-import { exitCodes } from "@aether/node/internal/process/exit-codes";
+import { writeDurably } from "@aether/node/internal/cluster/member/durable-file";
+import { agentServiceSettings } from "@aether/node/internal/base/process/agent-unit";
+import { exitCodes } from "@aether/node/internal/base/process/exit-codes";
 import { exit, Failure } from "../shell/failure.ts";
 import { agentCommand, type Supervisor } from "./supervisor.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import type { NotificationJson } from "@aether/core/internal/monitoring/receiver/text";
-import { startHook } from "@aether/node/internal/alerts/testing/hook";
+import { startHook } from "@aether/node/internal/monitoring/alerts/testing/hook";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { exit } from "../shell/failure.ts";
 import { expectExit } from "../testing/expect-exit.ts";

@@ -18,8 +18,8 @@ import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-ta
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import { memberSource, type MemberAccess } from "@aether/node/internal/agent/artifact-cache";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { memberSource, type MemberAccess } from "@aether/node/internal/agent/workloads/artifacts/cache";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { mountSmallDisk, whyNoSmallDisk } from "@aether/node/internal/testing/small-disk";
 import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";

@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/internal/workloads/artifact/names";
 import type { ArtifactShown } from "@aether/core/internal/workloads/artifact/routes";
-import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/artifact-folder";
+import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";
 import { bytesText } from "../node/profile.ts";

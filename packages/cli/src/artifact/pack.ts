@@ -7,7 +7,7 @@ import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { packedFolderEnding } from "@aether/core/internal/workloads/spec/archives";
-import { EntryGuard, UnfitArchive, type Entry } from "@aether/node/internal/agent/archive/entries";
+import { EntryGuard, UnfitArchive, type Entry } from "@aether/node/internal/agent/workloads/archive/entries";
 import ignore, { type Ignore } from "ignore";
 import { pack } from "tar-stream";
 import { Failure, usage } from "../shell/failure.ts";

@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { posix } from "node:path";
 import { isArchive, isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { UnfitArchive } from "@aether/node/internal/agent/archive/entries";
+import { UnfitArchive } from "@aether/node/internal/agent/workloads/archive/entries";
 import { usage, type Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 
@@ -78,7 +78,7 @@ function scriptPath({ command }: Template): string | undefined {
 /** Reads all entries, so that what the node would refuse is refused here. */
 async function programInArchive(template: Template, file: string, program: string | undefined): Promise<Program | undefined> {
   const path = program ?? scriptPath(template);
-  const { readArchive } = await import("@aether/node/internal/agent/archive/read");
+  const { readArchive } = await import("@aether/node/internal/agent/workloads/archive/read");
   const name = template.artifact?.name ?? "";
   const leadsToIt = (other: string): boolean => `${path}/`.startsWith(`${other}/`);
   const seen: { head?: string; mode?: number; isLinked?: true; isThere?: true; deeper?: string } = {};

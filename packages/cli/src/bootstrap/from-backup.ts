@@ -7,7 +7,7 @@ import type { Manifest } from "@aether/core/internal/cluster/backup-format/manif
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
-import { RestoreRunner, type Submit } from "@aether/node/internal/backup/restore-runner";
+import { RestoreRunner, type Submit } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Remote } from "@aether/store/internal/git/remote";
 import { shortCommit } from "../repository/commit-text.ts";
 import { openPlace, reading, type OpenedPlace } from "../repository/open-place.ts";

@@ -1,8 +1,8 @@
 /** What a machine needs in order to run aetherd: node itself, the daemon's bundle, and the modules that are compiled for this platform. */
 import { readFileSync } from "node:fs";
-import { agentProgramBeside, agentProgramName } from "@aether/node/internal/process/agent-program";
-import { identifyRelease } from "@aether/node/internal/release/identify";
-import { moduleFiles, type Platform } from "@aether/node/internal/release/modules";
+import { agentProgramBeside, agentProgramName } from "@aether/node/internal/base/process/agent-program";
+import { identifyRelease } from "@aether/node/internal/cluster/upgrade/identify";
+import { moduleFiles, type Platform } from "@aether/node/internal/cluster/upgrade/modules";
 import type { ArchiveFile } from "./tarball.ts";
 
 export interface BundleParts extends Platform {

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Daemon } from "@aether/cloud/internal/local/instance";
-import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
+import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { exit, Failure } from "../shell/failure.ts";
 
 /**

@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { sha256Of } from "@aether/node/internal/release/archive";
+import { sha256Of } from "@aether/node/internal/cluster/upgrade/archive";
 import { makeBundle } from "./bundle.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { unreadable } from "../shell/text-file.ts";

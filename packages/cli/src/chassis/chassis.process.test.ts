@@ -2,8 +2,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { FakeOneView } from "@aether/node/internal/chassis/testing/fake-oneview";
-import { FakeRedfish } from "@aether/node/internal/fencing/redfish/testing/fake-redfish";
+import { FakeOneView } from "@aether/node/internal/fencing/chassis/testing/fake-oneview";
+import { FakeRedfish } from "@aether/node/internal/fencing/devices/redfish/testing/fake-redfish";
 import { Operator } from "../testing/operator.ts";
 
 const toml = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters/start.toml"), "utf8");

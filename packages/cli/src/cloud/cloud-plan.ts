@@ -6,7 +6,7 @@ import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { makeJoins } from "@aether/node/internal/enrolment/joins";
+import { makeJoins } from "@aether/node/internal/cluster/enrolment/joins";
 import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
 import { provider } from "../provider/provider-call.ts";

@@ -7,7 +7,7 @@ import { machineOf } from "@aether/cloud/internal/contract/machine";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { makeJoins, type Joins } from "@aether/node/internal/enrolment/joins";
+import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrolment/joins";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
 import { submit } from "../provision/form.ts";

@@ -4,8 +4,8 @@ import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels
 import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import type { Joins } from "@aether/node/internal/enrolment/joins";
-import { enrol, EnrolmentFailed } from "@aether/node/internal/enrolment/provisioner";
+import type { Joins } from "@aether/node/internal/cluster/enrolment/joins";
+import { enrol, EnrolmentFailed } from "@aether/node/internal/cluster/enrolment/provisioner";
 import { contextFor, type Identity } from "../provision/identity.ts";
 import { dialOf, type JournalNode } from "../home/journal.ts";
 import { caFile } from "../identity/pki.ts";

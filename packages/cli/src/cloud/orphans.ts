@@ -4,7 +4,7 @@ import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { lookAtAddress } from "@aether/node/internal/client/look-at-address";
+import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
 import { someNames } from "../provision/agents.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { provider } from "../provider/provider-call.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { spawn } from "node-pty";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { isAlive, startOf } from "@aether/cloud/internal/local/process-table";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import type { EntryAnswer, NodesAnswer, SettingAnswer, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { flip, runPromise } from "effect/Effect";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { clusterFolder } from "../home/home.ts";

@@ -3,7 +3,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { awaitEnd, isAlive, signalProcess, type ProcessId } from "@aether/cloud/internal/local/process-table";
-import { makeKey } from "@aether/node/internal/agent/keys";
+import { makeKey } from "@aether/node/internal/agent/link/keys";
 import { joinTestAgent } from "@aether/node/internal/testing/test-agent";
 import type { NodesAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";

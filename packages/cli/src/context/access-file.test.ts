@@ -1,4 +1,4 @@
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { describe, expect, it } from "vitest";
 import { textOf } from "../shell/text-file.ts";
 import { decodeAccess, parseAccess, renderAccess } from "./access-file.ts";

@@ -10,7 +10,7 @@ import type * as log from "@aether/core/internal/api/log-routes";
 import type * as shapes from "@aether/core/internal/kernel/route-shapes";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import type { LinesCall } from "@aether/node/internal/client/feed-reader";
+import type { LinesCall } from "@aether/node/internal/cluster/client/feed-reader";
 
 export interface CallOptions {
   readonly body?: unknown;

@@ -3,7 +3,7 @@ import { addLine, loginIdOf } from "@aether/core/internal/identity/operator/pers
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { isValidAt, validityOf } from "@aether/node/internal/identity/validity";
+import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
 import { certificateOf, personOf, readPerson, type Person } from "../identity/person.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";

@@ -5,7 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MovedAnswer } from "@aether/core/internal/identity/rotation/routes";
-import { caPin, casIn, issuerIn } from "@aether/node/internal/identity/ca-bundle";
+import { caPin, casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
 import type { Context } from "./contexts.ts";
 import { openHttpsApi, type Credentials } from "./https-api.ts";
 

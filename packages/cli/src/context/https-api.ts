@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import { authoritiesHeader } from "@aether/core/internal/identity/rotation/transitions";
-import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/internal/client/http-client";
-import { clientTls, type TlsMaterial } from "@aether/node/internal/identity/tls";
+import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/internal/cluster/client/http-client";
+import { clientTls, type TlsMaterial } from "@aether/node/internal/base/pki/tls";
 import { exit, Failure, refused } from "../shell/failure.ts";
 import type { Api, CallOptions, EntryAnswer } from "./api.ts";
 

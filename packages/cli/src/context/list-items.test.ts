@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { expect, it } from "vitest";
-import { BrokenAnswer } from "@aether/node/internal/client/answer-body";
+import { BrokenAnswer } from "@aether/node/internal/cluster/client/answer-body";
 import type { Api } from "./api.ts";
 import { listItems, type ListQuery } from "./list-items.ts";
 

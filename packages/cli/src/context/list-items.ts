@@ -1,6 +1,6 @@
 /** A list of the API in batches, so that memory does not grow with it. A broken connection is resumed after the last item. */
-import { BrokenAnswer } from "@aether/node/internal/client/answer-body";
-import { readList, type ListBatch } from "@aether/node/internal/client/list-reader";
+import { BrokenAnswer } from "@aether/node/internal/cluster/client/answer-body";
+import { readList, type ListBatch } from "@aether/node/internal/cluster/client/list-reader";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Api, CallOptions } from "./api.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { loginIdOf } from "@aether/core/internal/identity/operator/person";
-import { isValidAt, validityOf } from "@aether/node/internal/identity/validity";
+import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
 import { personOf, readPerson, type Person } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
 import { faultText } from "../shell/machine-fault.ts";

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { dashboardOriginOf } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { serveLargeFleet } from "@aether/node/internal/dashboard-page/testing/large-fleet";
+import { serveLargeFleet } from "@aether/node/internal/monitoring/dashboard-page/testing/large-fleet";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chromiumPath, openBrowser } from "../deploy/testing/browser.ts";

@@ -6,11 +6,11 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
-import { ProxyFolder } from "@aether/node/internal/agent/entrance/proxy-folder";
-import { get } from "@aether/node/internal/agent/entrance/testing/instance";
-import { runPath } from "@aether/node/internal/agent/runtime/launcher";
-import { signalGroup } from "@aether/node/internal/agent/runtime/processes";
-import { textIn } from "@aether/node/internal/agent/telemetry/reading";
+import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { runPath } from "@aether/node/internal/agent/workloads/runtime/launcher";
+import { signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { ShiftedClock } from "../testing/shifted-clock.ts";
 import { Site } from "./testing/site.ts";
 

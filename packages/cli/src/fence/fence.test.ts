@@ -6,7 +6,7 @@ import { NodeLeft } from "@aether/core/internal/cluster/member/events";
 import { pathPattern, type Route } from "@aether/core/internal/kernel/route";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
-import { Market } from "@aether/node/internal/auctions/testing/market";
+import { Market } from "@aether/node/internal/workloads/scheduler/testing/market";
 import { commands, groups } from "../commands.ts";
 import type { Api, CallOptions } from "../context/api.ts";
 import type { Invocation } from "../shell/command.ts";

@@ -6,7 +6,7 @@ import { agentLabels } from "@aether/cloud/internal/contract/labels";
 import { agentAddressOf, agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { agentCloudConfig } from "@aether/node/internal/enrolment/user-data";
+import { agentCloudConfig } from "@aether/node/internal/cluster/enrolment/user-data";
 import { viewCluster } from "../members/members.ts";
 import { onHosts } from "../provider/hosts-access.ts";
 import { sideBySide } from "../provider/side-by-side.ts";

@@ -10,10 +10,15 @@ import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { makeJoins, type Joins } from "@aether/node/internal/enrolment/joins";
-import { enrol, EnrolmentFailed } from "@aether/node/internal/enrolment/provisioner";
-import { aetherdLine, parseBundleUrl } from "@aether/node/internal/enrolment/start-script";
-import { anyReleaseConfig, cloudConfigFor, withMemberAgent, type CloudConfig } from "@aether/node/internal/enrolment/user-data";
+import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrolment/joins";
+import { enrol, EnrolmentFailed } from "@aether/node/internal/cluster/enrolment/provisioner";
+import { aetherdLine, parseBundleUrl } from "@aether/node/internal/cluster/enrolment/start-script";
+import {
+  anyReleaseConfig,
+  cloudConfigFor,
+  withMemberAgent,
+  type CloudConfig,
+} from "@aether/node/internal/cluster/enrolment/user-data";
 import type { Journal, JournalNode } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";

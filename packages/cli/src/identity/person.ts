@@ -5,7 +5,7 @@ import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";
 import { personName, qualifiedPersonName } from "@aether/core/internal/kernel/grammar";
-import { isRefusal, readIdentity } from "@aether/node/internal/identity/certificate-identity";
+import { isRefusal, readIdentity } from "@aether/node/internal/base/pki/certificate-identity";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 

@@ -3,10 +3,10 @@ import { personDays } from "@aether/core/internal/identity/operator/person";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
-import { casIn, issuerIn } from "@aether/node/internal/identity/ca-bundle";
-import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/internal/identity/cluster-ca";
-import { reissue } from "@aether/node/internal/identity/reissue";
-import { isValidAt, validityOf } from "@aether/node/internal/identity/validity";
+import { casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
+import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { reissue } from "@aether/node/internal/base/pki/reissue";
+import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
 import { exit, Failure } from "../shell/failure.ts";
 
 /** Paths of PEM files. */

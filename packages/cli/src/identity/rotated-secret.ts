@@ -1,7 +1,7 @@
 /** The secrets that rotations have made or replaced on this computer. Each has a file named for its CA, which stays once it was in use. */
 import { basename, dirname, join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
-import { caPin } from "@aether/node/internal/identity/ca-bundle";
+import { caPin } from "@aether/node/internal/base/pki/ca-bundle";
 import { secretsFolder, type ClusterFolder } from "../home/home.ts";
 import { certificateOf } from "./person.ts";
 
@@ -19,7 +19,7 @@ export async function keepRotatedSecret(home: string, cluster: string, secret: s
 }
 
 export async function pinOfSecret(cluster: string, secret: string): Promise<string> {
-  const { deriveCa } = await import("@aether/node/internal/identity/cluster-ca");
+  const { deriveCa } = await import("@aether/node/internal/base/pki/cluster-ca");
   return caPin((await deriveCa(secret, cluster)).certificate);
 }
 

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { chmod, mkdtemp, readFile, rename, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { agentProgramName } from "@aether/node/internal/process/agent-program";
+import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
 import { exit, Failure } from "../shell/failure.ts";
 import { cached } from "./cache.ts";
 import { debianNeeds } from "./debian.ts";

@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { systemFolder } from "@aether/node/internal/agent/folder";
-import { agentProgramName } from "@aether/node/internal/process/agent-program";
-import { agentNodeOptions } from "@aether/node/internal/process/node-options";
+import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
+import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { agentUnitText } from "../agent/systemd.ts";
 import type { BundleParts } from "../bundle/bundle-files.ts";
 import { ownBundleParts } from "../bundle/bundle.ts";

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
-import { toolEnvironment } from "@aether/node/internal/agent/runtime/tool";
+import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 

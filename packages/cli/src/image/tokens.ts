@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
-import { makeToken } from "@aether/node/internal/agent/keys";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
 import type { Api, NodesAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readCredentials } from "../context/credentials.ts";

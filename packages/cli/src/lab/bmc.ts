@@ -1,7 +1,7 @@
 /** The lab machines' BMC: the part of Redfish (DMTF DSP0266, and the schema ComputerSystem) that switches power and chooses the next boot. */
 import { hash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, RequestListener } from "node:http";
-import { at } from "@aether/node/internal/management/json";
+import { at } from "@aether/node/internal/fencing/bmc/json";
 import { bmcUser } from "./lab-file.ts";
 import type { Machine } from "./machine.ts";
 import { productName } from "./qemu-command.ts";

@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { isAlive } from "@aether/cloud/internal/local/process-table";
-import { redfish } from "@aether/node/internal/fencing/redfish/service";
-import { realPace, Session } from "@aether/node/internal/management/session";
+import { redfish } from "@aether/node/internal/fencing/devices/redfish/service";
+import { realPace, Session } from "@aether/node/internal/fencing/bmc/session";
 import { contextOf } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";

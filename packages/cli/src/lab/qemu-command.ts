@@ -1,6 +1,6 @@
 /** QEMU's command lines for the lab. Cables are the file descriptors from 3 on. */
 import { availableParallelism } from "node:os";
-import { bareOptions, qemu } from "@aether/node/internal/agent/runtime/vm/qemu-command";
+import { bareOptions, qemu } from "@aether/node/internal/agent/workloads/runtime/vm/qemu-command";
 import type { Needs } from "../image/programs.ts";
 import { labNetwork, type Box, type Lab } from "./lab-file.ts";
 

@@ -10,7 +10,7 @@ import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isLock, takeLock } from "@aether/cloud/internal/local/lock";
 import { ownProcess } from "@aether/cloud/internal/local/process-table";
-import { makeOwnKey } from "@aether/node/internal/identity/self-signed";
+import { makeOwnKey } from "@aether/node/internal/base/pki/self-signed";
 import { connectContext, type Connection } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
 import type { Run } from "../shell/command.ts";

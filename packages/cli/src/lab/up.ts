@@ -9,7 +9,7 @@ import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { memberRegistryOf } from "@aether/cloud/internal/local/layout";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { shellWord } from "@aether/node/internal/agent/host";
-import { kvmWorks } from "@aether/node/internal/agent/runtime/vm/kvm";
+import { kvmWorks } from "@aether/node/internal/agent/workloads/runtime/vm/kvm";
 import type { Connection } from "../context/connection.ts";
 import { clusterFolder } from "../home/home.ts";
 import { alone } from "../image/cache.ts";

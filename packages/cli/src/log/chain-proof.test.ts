@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
 import { encodeEntry } from "@aether/store/internal/events/entry-codec";
-import { checkpointStatement } from "@aether/node/internal/controllers/checkpoint";
-import { deriveCa, type IssuedCertificate } from "@aether/node/internal/identity/cluster-ca";
-import { sign } from "@aether/node/internal/identity/signing";
+import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
+import { deriveCa, type IssuedCertificate } from "@aether/node/internal/base/pki/cluster-ca";
+import { sign } from "@aether/node/internal/base/pki/signing";
 import type { AuditAnswer } from "../context/api.ts";
 import { ChainProof, type Disproof } from "./chain-proof.ts";
 

@@ -4,8 +4,8 @@ import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { AuditAnswer } from "../context/api.ts";
 import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
 import { decodeEntry } from "@aether/store/internal/events/entry-codec";
-import { checkpointStatement } from "@aether/node/internal/controllers/checkpoint";
-import { verify } from "@aether/node/internal/identity/signing";
+import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
+import { verify } from "@aether/node/internal/base/pki/signing";
 
 export interface Proof {
   readonly verified: true;

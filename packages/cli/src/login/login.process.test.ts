@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { cpSync, globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startProvider, type RealProvider } from "@aether/node/internal/login/testing/real-provider";
+import { startProvider, type RealProvider } from "@aether/node/internal/identity/login/testing/real-provider";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../shell/failure.ts";
 import { Operator, type Ended } from "../testing/operator.ts";

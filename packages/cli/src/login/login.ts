@@ -7,7 +7,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
 import type { Issued, Wish } from "@aether/core/internal/identity/login/protocol";
 import { isPersonRole } from "@aether/core/internal/identity/operator/person";
-import { makeKey } from "@aether/node/internal/agent/keys";
+import { makeKey } from "@aether/node/internal/agent/link/keys";
 import { givenEndpoint } from "../context/connection.ts";
 import { readContexts, saveContext, type Context } from "../context/contexts.ts";
 import { importedFiles } from "../home/home.ts";

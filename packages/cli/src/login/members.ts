@@ -6,7 +6,7 @@ import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/end
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { reasons, type Rejection } from "@aether/core/internal/kernel/command";
 import { loginPath, type LoginSteps } from "@aether/core/internal/identity/login/protocol";
-import { clusterOfMember, pinOf } from "@aether/node/internal/agent/keys";
+import { clusterOfMember, pinOf } from "@aether/node/internal/agent/link/keys";
 import { exit, Failure, refused } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 

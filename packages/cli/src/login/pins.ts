@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { pinOf } from "@aether/node/internal/agent/keys";
+import { pinOf } from "@aether/node/internal/agent/link/keys";
 
 /** The certificates in a PEM text. Throws when one of them is damaged. */
 export const certificatesOf = (pem: string): readonly X509Certificate[] =>

@@ -4,7 +4,7 @@
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
-import { entriesBehindMax } from "@aether/node/internal/release/spare";
+import { entriesBehindMax } from "@aether/node/internal/cluster/upgrade/spare";
 import { viewCluster, type MemberView } from "./members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

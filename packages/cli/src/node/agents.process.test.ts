@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { signalProcess } from "@aether/cloud/internal/local/process-table";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { TokenAnswer } from "@aether/core/internal/cluster/agent-token/routes";
-import { makeKey } from "@aether/node/internal/agent/keys";
+import { makeKey } from "@aether/node/internal/agent/link/keys";
 import { joinTestAgent, startTestAgent } from "@aether/node/internal/testing/test-agent";
 import type { StatusView } from "../cluster/status.ts";
 import type { NodeAnswer, NodesAnswer } from "../context/api.ts";

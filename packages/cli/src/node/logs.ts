@@ -2,7 +2,7 @@
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { LogLine } from "@aether/node/internal/process/log-tail";
+import type { LogLine } from "@aether/node/internal/base/process/log-tail";
 import { firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
 import { viewCluster, type MemberView } from "../members/members.ts";
 import { connect, type Connection } from "../context/connection.ts";

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { openStreamClient } from "@aether/node/internal/client/stream-client";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
-import { clientTls } from "@aether/node/internal/identity/tls";
+import { openStreamClient } from "@aether/node/internal/cluster/client/stream-client";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { renderAccess } from "../context/access-file.ts";
 import type { OperatorsAnswer } from "../context/api.ts";

@@ -9,7 +9,7 @@ import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cl
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/holdings";
-import { makeToken } from "@aether/node/internal/agent/keys";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
 import type { ClusterAnswer, Written } from "../context/api.ts";
 import { sideBySide } from "../provider/side-by-side.ts";
 import { exit, Failure, refused } from "../shell/failure.ts";

@@ -9,7 +9,7 @@ import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { StoredConfiguration } from "@aether/core/internal/config/changes";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { endWorkIn } from "@aether/node/internal/configuration/agent-folder";
+import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import type { ClusterFolder } from "../home/home.ts";

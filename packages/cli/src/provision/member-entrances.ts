@@ -4,7 +4,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
-import { obstacleAt } from "@aether/node/internal/agent/entrance/free-port";
+import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";
 import { exit, Failure } from "../shell/failure.ts";
 import { ignoreOvertaken, submitCommand, type AgentWork } from "./agents.ts";
 

@@ -9,7 +9,7 @@ import {
   type PreparedRecovery,
   prepareRecovery,
   type RecoverFolderRequest,
-} from "@aether/node/internal/recovery/recover-folder";
+} from "@aether/node/internal/cluster/recovery/recover-folder";
 import { chooseAddresses } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../home/journal.ts";
 import { contextOf } from "../context/connection.ts";

@@ -7,7 +7,7 @@ import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-
 import { releaseInstance } from "@aether/cloud/internal/local/release";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FinishedRecovery } from "@aether/node/internal/recovery/recover-folder";
+import type { FinishedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type JournalNode } from "../home/journal.ts";
 import { ownName } from "../identity/person.ts";

@@ -1,8 +1,8 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { lookAtAddress } from "@aether/node/internal/client/look-at-address";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { observeOldMembers, type OldMembers } from "./old-members.ts";
 
 const clusterId = "ab".repeat(16);

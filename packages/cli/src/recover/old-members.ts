@@ -3,7 +3,7 @@
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { lookAtAddress } from "@aether/node/internal/client/look-at-address";
+import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
 import type { MemberAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";

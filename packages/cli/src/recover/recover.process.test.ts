@@ -4,8 +4,8 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/internal/local/process-table";
-import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { openLog } from "@aether/store/internal/log/open";
 import type { BackupsAnswer, EntryAnswer, MemberAnswer, NodesAnswer, SettingsAnswer, SettingWritten } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";

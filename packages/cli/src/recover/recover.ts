@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { resolve } from "node:path";
-import { finishRecovery, type FolderReport, type PreparedRecovery } from "@aether/node/internal/recovery/recover-folder";
+import { finishRecovery, type FolderReport, type PreparedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { FolderBusy } from "@aether/store/internal/log/errors";
 import type { Journal } from "../home/journal.ts";
 import { contextOf } from "../context/connection.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { FolderReport } from "@aether/node/internal/recovery/recover-folder";
+import type { FolderReport } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { recoveryNotes, reportText, surelyLost } from "./report-text.ts";
 
 const at = Date.UTC(2026, 10, 21, 12, 4, 31);

@@ -1,5 +1,5 @@
 /** What a recovery would keep and what may be lost, in words. */
-import type { FolderReport } from "@aether/node/internal/recovery/recover-folder";
+import type { FolderReport } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { momentText } from "../shell/moment.ts";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { humanDuration } from "../shell/table.ts";

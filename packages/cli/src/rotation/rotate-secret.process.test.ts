@@ -4,7 +4,7 @@ import { globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import { afterAll, describe, expect, it } from "vitest";
-import { caPin, casIn } from "@aether/node/internal/identity/ca-bundle";
+import { caPin, casIn } from "@aether/node/internal/base/pki/ca-bundle";
 import type { SettingsAnswer } from "../context/api.ts";
 import { Operator, type Running } from "../testing/operator.ts";
 import { thirdFixture } from "../testing/release-fixtures.ts";

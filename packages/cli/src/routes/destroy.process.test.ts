@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
-import { freePort } from "@aether/node/internal/agent/entrance/testing/instance";
+import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { hetzner } from "../testing/cloud-vendors.ts";
 

@@ -10,9 +10,9 @@ import type { EntranceShown } from "@aether/core/internal/delivery/ingress/route
 import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
 import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
 import type { Routing, Tls } from "@aether/core/internal/delivery/routing/spec";
-import { haproxyObstacle } from "@aether/node/internal/agent/entrance/haproxy/haproxy";
-import { freePort, get, routingOf, sideOf, startInstance } from "@aether/node/internal/agent/entrance/testing/instance";
-import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
+import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
+import { freePort, get, routingOf, sideOf, startInstance } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { connectContext } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
 import { exit } from "../shell/failure.ts";

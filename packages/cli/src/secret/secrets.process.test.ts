@@ -10,7 +10,7 @@ import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-ta
 import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
-import { textIn } from "@aether/node/internal/agent/telemetry/reading";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { clusterFolder } from "../home/home.ts";
 import { localAgentProvider } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";

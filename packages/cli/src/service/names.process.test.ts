@@ -4,7 +4,7 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { ServiceShown } from "@aether/core/internal/delivery/discovery/routes";
-import { dig, digShort, hasDig, namedProgram, startBind } from "@aether/node/internal/names/testing/servers";
+import { dig, digShort, hasDig, namedProgram, startBind } from "@aether/node/internal/delivery/dns/testing/servers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";

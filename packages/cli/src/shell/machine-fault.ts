@@ -1,5 +1,5 @@
 /** What the computer refuses (a full disk, a folder that may not be written, too many open files), in words and with what to do. */
-import { explainMissingModule } from "@aether/node/internal/process/missing-module";
+import { explainMissingModule } from "@aether/node/internal/base/process/missing-module";
 import { exit, Failure } from "./failure.ts";
 
 const faults: Readonly<Record<string, readonly [words: string, hint: string]>> = {

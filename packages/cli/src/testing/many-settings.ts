@@ -1,6 +1,6 @@
 /** Writes many settings at once, as the operator of the current context; for process tests. */
-import { openStreamClient } from "@aether/node/internal/client/stream-client";
-import { clientTls } from "@aether/node/internal/identity/tls";
+import { openStreamClient } from "@aether/node/internal/cluster/client/stream-client";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { readFileSync } from "node:fs";
 import { readContexts } from "../context/contexts.ts";
 

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { writeRecord, type InstanceRecord } from "@aether/cloud/internal/local/registry";
-import { endWorkIn } from "@aether/node/internal/configuration/agent-folder";
+import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import type { Journal } from "../home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 

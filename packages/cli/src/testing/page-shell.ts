@@ -18,7 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/internal/local/registry";
-import { endWorkIn } from "@aether/node/internal/configuration/agent-folder";
+import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { builtCommand, compileCache } from "./built-command.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../fixtures/clusters");

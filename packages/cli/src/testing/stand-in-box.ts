@@ -3,11 +3,11 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Agent } from "@aether/node/internal/agent/agent";
-import { WithBox } from "@aether/node/internal/agent/box/with-box";
-import { makeKey } from "@aether/node/internal/agent/keys";
+import { WithBox } from "@aether/node/internal/agent/maintenance/host-control/with-box";
+import { makeKey } from "@aether/node/internal/agent/link/keys";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";
-import { emptyView } from "@aether/node/internal/agent/view";
-import { agentFolder } from "@aether/node/internal/configuration/agent-folder";
+import { emptyView } from "@aether/node/internal/agent/link/view";
+import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { idlePorts, joinTestAgent, startTestAgent } from "@aether/node/internal/testing/test-agent";
 
 export class StandInBox {

@@ -2,8 +2,8 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { open } from "@aether/cloud/internal/http/outbound";
-import { parseBundleUrl } from "@aether/node/internal/enrolment/start-script";
-import { bundleBytesMax, sha256Of } from "@aether/node/internal/release/archive";
+import { parseBundleUrl } from "@aether/node/internal/cluster/enrolment/start-script";
+import { bundleBytesMax, sha256Of } from "@aether/node/internal/cluster/upgrade/archive";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
-import { freePort } from "@aether/node/internal/agent/entrance/testing/instance";
+import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { Load } from "../deploy/testing/load.ts";
 import { exit } from "../shell/failure.ts";
 import { earlierCluster } from "../testing/earlier-cluster.ts";

@@ -2,7 +2,7 @@
 import { open } from "node:fs/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
-import type { Trial } from "@aether/node/internal/release/folder";
+import type { Trial } from "@aether/node/internal/cluster/upgrade/folder";
 import type { MemberView } from "../members/members.ts";
 import type { Api, MemberAnswer } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { isAlive } from "@aether/cloud/internal/local/process-table";
-import { ReleaseFolder } from "@aether/node/internal/release/folder";
+import { ReleaseFolder } from "@aether/node/internal/cluster/upgrade/folder";
 import type { StatusView } from "../cluster/status.ts";
 import type { SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";

@@ -4,7 +4,7 @@ import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/fil
 import { kindOf, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { digestOfFile } from "@aether/node/internal/agent/artifact-folder";
+import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
 import { readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";

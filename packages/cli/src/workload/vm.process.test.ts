@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { buildImage, canRunGuests } from "@aether/node/internal/agent/runtime/vm/testing/guests";
+import { buildImage, canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { Operator } from "../testing/operator.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../fixtures");

@@ -1,11 +1,11 @@
 /** Functions of enrolment with the field names that they took and gave up to 0.2.0. */
-import { joinFileText, parseJoinFile, type JoinFile } from "@aether/node/internal/enrolment/join-file";
-import { makeJoins, type Joins, type JoinsGiven } from "@aether/node/internal/enrolment/joins";
-import { awaitProvisioner, enrolmentPaths, type ListenerOptions } from "@aether/node/internal/enrolment/listener";
-import * as proof from "@aether/node/internal/enrolment/proof";
-import * as provisioner from "@aether/node/internal/enrolment/provisioner";
-import type { Bundle } from "@aether/node/internal/enrolment/start-script";
-import * as userData from "@aether/node/internal/enrolment/user-data";
+import { joinFileText, parseJoinFile, type JoinFile } from "@aether/node/internal/cluster/enrolment/join-file";
+import { makeJoins, type Joins, type JoinsGiven } from "@aether/node/internal/cluster/enrolment/joins";
+import { awaitProvisioner, enrolmentPaths, type ListenerOptions } from "@aether/node/internal/cluster/enrolment/listener";
+import * as proof from "@aether/node/internal/cluster/enrolment/proof";
+import * as provisioner from "@aether/node/internal/cluster/enrolment/provisioner";
+import type { Bundle } from "@aether/node/internal/cluster/enrolment/start-script";
+import * as userData from "@aether/node/internal/cluster/enrolment/user-data";
 
 export type Birth = Omit<JoinFile, "token"> & { readonly ticket: JoinFile["token"] };
 export type Births = Pick<Joins, "specOf" | "identityOf"> & {

@@ -5,7 +5,7 @@ import { theCluster } from "../core/cluster/state.ts";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import { restorations } from "../core/restoration/state.ts";
-import type { BackupDeps } from "@aether/node/internal/backup/operations";
+import type { BackupDeps } from "@aether/node/internal/cluster/backup/operations";
 import {
   readPoint,
   submitCommand,
@@ -13,9 +13,9 @@ import {
   type Consistency,
   type OperationDeps,
   type Written,
-} from "@aether/node/internal/gateway/operations";
-import { compacted, showEntry } from "@aether/node/internal/http/events-feed";
-import { listTables } from "@aether/node/internal/server/lists";
+} from "@aether/node/internal/cluster/gateway/operations";
+import { compacted, showEntry } from "@aether/node/internal/base/http/events-feed";
+import { listTables } from "@aether/node/internal/cluster/server/lists";
 
 const historyLimitDefault = 100;
 const entriesMax = 1_000;

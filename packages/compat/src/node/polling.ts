@@ -2,8 +2,8 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import { asWorld, type OwnWorld } from "../core/parameters.ts";
 import type { Answer, EventStore } from "../store/types.ts";
-import type { Log } from "@aether/node/internal/process/log";
-import type { ControllerContext, NodeController, Reconciler } from "@aether/node/internal/runner/controller";
+import type { Log } from "@aether/node/internal/base/process/log";
+import type { ControllerContext, NodeController, Reconciler } from "@aether/node/internal/cluster/runner/controller";
 
 export type PolledStore = Pick<EventStore, "role"> & { readonly world: OwnWorld };
 type Submit = ControllerContext["submit"];

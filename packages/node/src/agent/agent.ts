@@ -9,12 +9,12 @@ import type { Report } from "@aether/core/internal/cluster/agent/events";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
-import { addedAddresses } from "./join-settings.ts";
+import { addedAddresses } from "./link/join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
-import { Receipts } from "./receipts.ts";
-import { Uplink } from "./uplink.ts";
-import { changedThings, dialAddresses, emptyView, nextView, ordersOf, ownView } from "./view.ts";
-import { assignmentsOf } from "./work/view.ts";
+import { Receipts } from "./link/receipts.ts";
+import { Uplink } from "./link/uplink.ts";
+import { changedThings, dialAddresses, emptyView, nextView, ordersOf, ownView } from "./link/view.ts";
+import { assignmentsOf } from "./workloads/tasks/view.ts";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {

@@ -3,7 +3,7 @@ import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { chmod, readdir, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { AgentFault, shellWord, type AgentDisk } from "./host.ts";
-import { makeKey } from "./keys.ts";
+import { makeKey } from "./link/keys.ts";
 import type { AgentIdentity, View } from "./ports.ts";
 
 export const systemFolder = "/var/lib/aether-agent";

@@ -1,6 +1,6 @@
 import { agentFrameBytesMax } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { expect, it } from "vitest";
-import { LogTail } from "../process/log-tail.ts";
+import { LogTail } from "../base/process/log-tail.ts";
 import { answerLog } from "./log-topic.ts";
 
 it("gives the newest lines, then each later one once, in answers that fit a frame", () => {

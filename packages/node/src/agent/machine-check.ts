@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { MachineIdentity } from "@aether/core/internal/metal/hardware/inventory";
 import { machineFile, type AgentFolder } from "./folder.ts";
 import type { AgentPorts } from "./ports.ts";
-import { reasonOf } from "./work/record.ts";
+import { reasonOf } from "./workloads/tasks/record.ts";
 
 /** Resolves true on another machine. It never rejects. Only a person can know that the first one is off, and says so by deleting the file. */
 export async function checkMachine(

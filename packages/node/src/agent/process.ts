@@ -9,32 +9,32 @@ import { trafficTopic } from "@aether/core/internal/delivery/routing/counters";
 import { cpuTopic } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import { usageTopic } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { Agent } from "./agent.ts";
-import { ArtifactCache } from "./artifact-cache.ts";
+import { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { bootClock } from "./boot-clock.ts";
-import { WithBox } from "./box/with-box.ts";
+import { WithBox } from "./maintenance/host-control/with-box.ts";
 import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
-import { dialStream, makeDial } from "./dial.ts";
-import { WithEntrance } from "./entrance/with-entrance.ts";
+import { dialStream, makeDial } from "./link/dial.ts";
+import { WithEntrance } from "./delivery/ingress/with-entrance.ts";
 import type { AgentFolder } from "./folder.ts";
-import { machineIdentity } from "./hardware/inspect.ts";
+import { machineIdentity } from "../host/hardware/inspect.ts";
 import { AgentFault, type AgentHost } from "./host.ts";
-import { joinCluster } from "./join-cluster.ts";
-import type { JoinSettings } from "./join-settings.ts";
-import type { JoinRefusal } from "./join.ts";
-import { isSignedBy } from "./keys.ts";
+import { joinCluster } from "./link/join-cluster.ts";
+import type { JoinSettings } from "./link/join-settings.ts";
+import type { JoinRefusal } from "./link/join.ts";
+import { isSignedBy } from "./link/keys.ts";
 import { answerLog } from "./log-topic.ts";
 import { checkMachine } from "./machine-check.ts";
-import { answerProbe } from "./names/probe.ts";
+import { answerProbe } from "./delivery/dns/probe.ts";
 import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
 import { OwnHost } from "./own-host.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
-import { addressTowards } from "./resources/addresses.ts";
-import { endWork } from "./resources/end-work.ts";
-import { secretFetcher } from "./resources/fetch-secrets.ts";
-import { AgentStreams } from "./streams/serve.ts";
-import { keepStandby } from "./streams/standby.ts";
-import { Sampler } from "./telemetry/sampler.ts";
-import { emptyView, ownView } from "./view.ts";
+import { addressTowards } from "./workloads/resources/addresses.ts";
+import { endWork } from "./workloads/resources/end-work.ts";
+import { secretFetcher } from "./workloads/resources/fetch-secrets.ts";
+import { AgentStreams } from "./workloads/streams/serve.ts";
+import { keepStandby } from "./workloads/streams/standby.ts";
+import { Sampler } from "./monitoring/telemetry/sampler.ts";
+import { emptyView, ownView } from "./link/view.ts";
 import { Warnings } from "./warnings.ts";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
@@ -138,7 +138,10 @@ export class AgentProcess {
       topics: new Map<string, (body: unknown, withinMs: number) => unknown>([
         ["log", (body) => answerLog(readLog, body)],
         ["stream", (body) => streams.answer(body, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path))],
-        ["alert-command", async (body) => (await import("./alert-command.ts")).runAlertCommand(this.#folder.path, body as never)],
+        [
+          "alert-command",
+          async (body) => (await import("./monitoring/alert-command.ts")).runAlertCommand(this.#folder.path, body as never),
+        ],
         [probeTopic, (body) => answerProbe(body as Probe)],
         [challengeTopic, entrance.answersChallenge],
         [trafficTopic, (body) => (Array.isArray(body) ? entrance : work.names).traffic(body)],

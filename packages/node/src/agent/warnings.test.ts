@@ -1,9 +1,9 @@
 /** From a line in an agent's log to the condition of its node, between the real agent and hub. */
 import { agentWarning } from "@aether/core/internal/cluster/agent/conditions";
 import { beforeEach, expect, it } from "vitest";
-import { PlaceJob } from "../sessions/testing/job-noun.ts";
-import { joinBox, type LabBox } from "../sessions/testing/lab-box.ts";
-import { Lab } from "../sessions/testing/lab.ts";
+import { PlaceJob } from "../cluster/agent-sessions/testing/job-noun.ts";
+import { joinBox, type LabBox } from "../cluster/agent-sessions/testing/lab-box.ts";
+import { Lab } from "../cluster/agent-sessions/testing/lab.ts";
 import type { AgentPorts } from "./ports.ts";
 import { Warnings } from "./warnings.ts";
 

@@ -3,12 +3,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { parseNodeFile } from "@aether/core/internal/config/node-file";
-import { deriveCa } from "../identity/cluster-ca.ts";
+import { deriveCa } from "../base/pki/cluster-ca.ts";
 import { freePort } from "../testing/cluster-harness.ts";
-import { LogTail } from "../process/log-tail.ts";
+import { LogTail } from "../base/process/log-tail.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";
-import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
-import { makeLog } from "../process/log.ts";
+import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
+import { makeLog } from "../base/process/log.ts";
 import { memberAnswer, ownStatus } from "./own-status.ts";
 
 const cluster = { id: "00112233445566778899aabbccddeeff", name: "test" };

@@ -6,20 +6,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/internal/local/member-watch";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
-import { relayFlag } from "../agent/addresses/table.ts";
-import { proxyFlag } from "../agent/entrance/with-entrance.ts";
+import { relayFlag } from "../agent/delivery/addresses/table.ts";
+import { proxyFlag } from "../agent/delivery/ingress/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
-import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
-import { parseUpstreams } from "../agent/names/resolv-conf.ts";
+import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/link/join-settings.ts";
+import { parseUpstreams } from "../agent/delivery/dns/resolv-conf.ts";
 import { AgentProcess } from "../agent/process.ts";
-import { endWork } from "../agent/resources/end-work.ts";
-import { agentFolder } from "../configuration/agent-folder.ts";
-import { isOwnAddress, readMemberAgentFile } from "../configuration/member-agent-file.ts";
-import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
-import { LogTail } from "../process/log-tail.ts";
-import { standardLog } from "../process/log.ts";
-import { version } from "../process/version.ts";
+import { endWork } from "../agent/workloads/resources/end-work.ts";
+import { agentFolder } from "../cluster/configuration/agent-folder.ts";
+import { isOwnAddress, readMemberAgentFile } from "../cluster/configuration/member-agent-file.ts";
+import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
+import { LogTail } from "../base/process/log-tail.ts";
+import { standardLog } from "../base/process/log.ts";
+import { version } from "../base/process/version.ts";
 
 const usage = `aetherd agent: makes this box a node of a cluster
 
@@ -67,8 +67,8 @@ Exit codes:
 export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv): Promise<ExitCode> {
   try {
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
-    else if (args[0] === proxyFlag) await (await import("../agent/entrance/builtin/server.ts")).serveBuiltinProxy();
-    else if (args[0] === relayFlag) await (await import("../agent/addresses/relay/relay.ts")).serveRelay();
+    else if (args[0] === proxyFlag) await (await import("../agent/delivery/ingress/builtin/server.ts")).serveBuiltinProxy();
+    else if (args[0] === relayFlag) await (await import("../agent/delivery/addresses/relay/relay.ts")).serveRelay();
     else {
       const { path, member } = optionsOf(args, env);
       const folder = agentFolder(path);

@@ -10,10 +10,10 @@ import type { PlacementReport } from "@aether/core/internal/workloads/placement/
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { NodeWork } from "../agent/node-work.ts";
-import { Launcher } from "../agent/runtime/launcher.ts";
-import { assignmentOf } from "../agent/runtime/testing/task.ts";
-import { textIn } from "../agent/telemetry/reading.ts";
-import { endWorkIn } from "../configuration/agent-folder.ts";
+import { Launcher } from "../agent/workloads/runtime/launcher.ts";
+import { assignmentOf } from "../agent/workloads/runtime/testing/task.ts";
+import { textIn } from "../agent/monitoring/telemetry/reading.ts";
+import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { clock, openWork, order } from "./testing/open-work.ts";
 
 const id = "web.0.aa";

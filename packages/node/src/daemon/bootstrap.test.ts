@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { PeerStatus } from "../member/peer-status.ts";
+import type { PeerStatus } from "../cluster/member/peer-status.ts";
 import { judgeBootstrap, judgeWitnesses, type BootstrapFacts, type BootstrapRequest } from "./bootstrap.ts";
-import { findPlace } from "../member/join.ts";
+import { findPlace } from "../cluster/member/join.ts";
 
 const id = "00112233445566778899aabbccddeeff";
 const facts: BootstrapFacts = { clusterId: id, clusterName: "demo", node: "n2", member: 2, hadMember: false };

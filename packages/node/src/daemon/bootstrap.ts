@@ -4,7 +4,7 @@
  */
 import type * as shapes from "@aether/core/internal/cluster/cluster/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import type { PeerStatus } from "../member/peer-status.ts";
+import type { PeerStatus } from "../cluster/member/peer-status.ts";
 
 export type BootstrapRequest = typeof shapes.BootstrapRequest.Type;
 

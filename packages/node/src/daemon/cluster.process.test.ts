@@ -4,8 +4,8 @@ import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts"
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import { makeTestClient, type TestClient } from "../testing/test-client.ts";
 import { startWriteLoad } from "../testing/write-load.ts";
-import { deriveCa } from "../identity/cluster-ca.ts";
-import { clientTls } from "../identity/tls.ts";
+import { deriveCa } from "../base/pki/cluster-ca.ts";
+import { clientTls } from "../base/pki/tls.ts";
 
 type Row = Record<string, unknown>;
 

@@ -1,8 +1,8 @@
 /** Finds the daemon's configuration, parses it, and reads the files it names. */
 import { make as redact, type Redacted } from "effect/Redacted";
 import { parseNodeFile, type NodeFile } from "@aether/core/internal/config/node-file";
-import { readText } from "../configuration/node-file-text.ts";
-import type { TlsMaterial } from "../identity/tls.ts";
+import { readText } from "../cluster/configuration/node-file-text.ts";
+import type { TlsMaterial } from "../base/pki/tls.ts";
 
 export type Loaded =
   | {

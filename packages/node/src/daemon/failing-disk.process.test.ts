@@ -13,7 +13,7 @@ import { decodeEntry, encodeEntry } from "@aether/store/internal/events/entry-co
 import { openEventStore } from "@aether/store/internal/events/open";
 import { openLog } from "@aether/store/internal/log/open";
 import { openSnapshots } from "@aether/store/internal/snapshots";
-import { openStreamClient, type StreamClient } from "../client/stream-client.ts";
+import { openStreamClient, type StreamClient } from "../cluster/client/stream-client.ts";
 import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import { mountSmallDisk, whyNoSmallDisk, type SmallDisk } from "../testing/small-disk.ts";

@@ -10,7 +10,7 @@ import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Failpoint, type Failpoints, failpointPlaces } from "@aether/core/internal/kernel/failpoint";
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import type { Log } from "../process/log.ts";
+import type { Log } from "../base/process/log.ts";
 
 export type FailpointAction =
   | { readonly do: "kill" }

@@ -7,9 +7,9 @@ import { readdir } from "node:fs/promises";
 import { formatLog, openLog } from "@aether/store/internal/log/open";
 import { inspectFolder } from "@aether/store/internal/log/folder";
 import type { LogStorage, NodeId, OpenVerdict } from "@aether/raft/internal/types";
-import type { Watermarks } from "../member/watermarks.ts";
-import { refusedAsRecovered } from "../recovery/recovered-file.ts";
-import { writePeerAddresses, type PeerAddress } from "../member/peer-addresses.ts";
+import type { Watermarks } from "../cluster/member/watermarks.ts";
+import { refusedAsRecovered } from "../cluster/recovery/recovered-file.ts";
+import { writePeerAddresses, type PeerAddress } from "../cluster/member/peer-addresses.ts";
 
 type Usable = Extract<OpenVerdict, { v: "clean" | "tornTail" }>;
 

@@ -2,19 +2,19 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { EventStore } from "@aether/store/internal/types";
-import { type ChangingBackups } from "../backup/changing-service.ts";
-import type { PeerTransport } from "../transport/peer-transport.ts";
-import { startMemberAgent } from "../controllers/member-agent.ts";
-import { paths } from "../enrolment/start-script.ts";
-import { startOwnAddress } from "../controllers/own-address.ts";
-import { startPeerRounds } from "../controllers/peer-rounds.ts";
-import type { RunningMember } from "../member/member.ts";
-import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
-import { type Gateway } from "../gateway/gateway.ts";
+import { type ChangingBackups } from "../cluster/backup/changing-service.ts";
+import type { PeerTransport } from "../cluster/transport/peer-transport.ts";
+import { startMemberAgent } from "../cluster/controllers/member-agent.ts";
+import { paths } from "../cluster/enrolment/start-script.ts";
+import { startOwnAddress } from "../cluster/controllers/own-address.ts";
+import { startPeerRounds } from "../cluster/controllers/peer-rounds.ts";
+import type { RunningMember } from "../cluster/member/member.ts";
+import { gatherStatuses, type PeerStatus } from "../cluster/member/peer-status.ts";
+import { type Gateway } from "../cluster/gateway/gateway.ts";
 import type { Aetherd } from "./aetherd-process.ts";
-import { exitCodes } from "../process/exit-codes.ts";
-import { nodeRow } from "../member/rows.ts";
-import { version } from "../process/version.ts";
+import { exitCodes } from "../base/process/exit-codes.ts";
+import { nodeRow } from "../cluster/member/rows.ts";
+import { version } from "../base/process/version.ts";
 
 const peerStatusMs = 900;
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { routeGroups } from "@aether/core/internal/api/routes";
-import { handlerFaults } from "../server/handler.ts";
+import { handlerFaults } from "../cluster/server/handler.ts";
 import { daemonHandlers } from "./handlers.ts";
 
 it("every route has exactly one handler", () => {

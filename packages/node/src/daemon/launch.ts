@@ -2,16 +2,16 @@
 import { realpathSync } from "node:fs";
 import { awaitEnd, isAlive, ownProcess, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { addressText } from "@aether/core/internal/kernel/address";
-import { clientTls } from "../identity/tls.ts";
-import { makePeerHttp } from "../member/peer-http.ts";
-import { ReleaseFolder, type Selection, type Trial } from "../release/folder.ts";
-import { become, commandLineOf, ownCommandLine, ownProgram } from "../release/program.ts";
-import { TrialJudge } from "../release/trial-judge.ts";
-import { endWithSupervisor, isOnTrial } from "../release/trial-process.ts";
-import { routeVia } from "../member/address-book.ts";
+import { clientTls } from "../base/pki/tls.ts";
+import { makePeerHttp } from "../cluster/member/peer-http.ts";
+import { ReleaseFolder, type Selection, type Trial } from "../cluster/upgrade/folder.ts";
+import { become, commandLineOf, ownCommandLine, ownProgram } from "../cluster/upgrade/program.ts";
+import { TrialJudge } from "../cluster/upgrade/trial-judge.ts";
+import { endWithSupervisor, isOnTrial } from "../cluster/upgrade/trial-process.ts";
+import { routeVia } from "../cluster/member/address-book.ts";
 import { configurationOf, dataDirOf, type Text } from "./configuration.ts";
-import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
-import { standardLog } from "../process/log.ts";
+import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
+import { standardLog } from "../base/process/log.ts";
 
 export interface NotLaunched {
   readonly code: ExitCode;
@@ -93,7 +93,7 @@ async function supervise(
   if ("errors" in loaded) return { code: exitCodes.usage, errors: loaded.errors };
   const { cluster, node, listen, routes, routeOverrides, dataDir } = loaded.configuration;
   const log = standardLog({ node: node.name });
-  const { recordFailure, runTrial } = await import("../release/trial.ts");
+  const { recordFailure, runTrial } = await import("../cluster/upgrade/trial.ts");
   const { supervisor, child } = trial;
   if (supervisor !== null) {
     if (supervisor.pid !== ownProcess().pid && isAlive(supervisor))

@@ -1,10 +1,10 @@
 /** Opens the daemon's HTTPS server and joins it to the handlers. */
 import { routeGroups } from "@aether/core/internal/api/routes";
-import { refusingThePast } from "../past/handlers.ts";
-import { ownConnections } from "../server/connections.ts";
-import { provide } from "../server/handler.ts";
-import { openHttpsServer, type HttpsServer } from "../server/https-server.ts";
-import { openRouter } from "../server/router.ts";
+import { refusingThePast } from "../monitoring/history/handlers.ts";
+import { ownConnections } from "../cluster/server/connections.ts";
+import { provide } from "../cluster/server/handler.ts";
+import { openHttpsServer, type HttpsServer } from "../cluster/server/https-server.ts";
+import { openRouter } from "../cluster/server/router.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { daemonHandlers } from "./handlers.ts";
 import { notRunning } from "./not-running.ts";

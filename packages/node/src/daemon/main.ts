@@ -1,11 +1,11 @@
 /** From the command line to a running daemon and its exit code. */
-import { ownProgram } from "../release/program.ts";
+import { ownProgram } from "../cluster/upgrade/program.ts";
 import { configurationOf, findText } from "./configuration.ts";
-import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { readFailpoints } from "./failpoints.ts";
 import { launch } from "./launch.ts";
-import { explainMissingModule } from "../process/missing-module.ts";
-import { version } from "../process/version.ts";
+import { explainMissingModule } from "../base/process/missing-module.ts";
+import { version } from "../base/process/version.ts";
 
 const usage = `aetherd: the daemon of an Aether node
 
@@ -77,7 +77,7 @@ async function afterJoin(
 ): Promise<{ readonly args: readonly string[] } | { readonly code: ExitCode; readonly errors: readonly string[] }> {
   const [option, file, ...rest] = args;
   if ((option !== "--join" && option !== "--birth") || file === undefined || rest.length > 0) return { args };
-  const { awaitJoin } = await import("../enrolment/await-join.ts");
+  const { awaitJoin } = await import("../cluster/enrolment/await-join.ts");
   const joined = await awaitJoin(file, env);
   return "errors" in joined ? joined : { args: ["--config", joined.configuration] };
 }

@@ -3,12 +3,12 @@ import { faultsOfMember } from "@aether/core/internal/monitoring/alert-rule/memb
 import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
 import { summariseAgents } from "@aether/core/internal/maintenance/nodes/summary";
 import type { EventStore } from "@aether/store/internal/types";
-import { composeStatus, levelOf, watermarksNow } from "../member/compose-status.ts";
-import type { PeerStatus } from "../member/peer-status.ts";
+import { composeStatus, levelOf, watermarksNow } from "../cluster/member/compose-status.ts";
+import type { PeerStatus } from "../cluster/member/peer-status.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import type { Services } from "./services.ts";
-import { processUsage, startedAt } from "../process/usage.ts";
-import { version } from "../process/version.ts";
+import { processUsage, startedAt } from "../base/process/usage.ts";
+import { version } from "../base/process/version.ts";
 
 export interface LeaderSeen {
   readonly node: string;

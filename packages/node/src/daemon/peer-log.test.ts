@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { makeLog } from "../process/log.ts";
+import { makeLog } from "../base/process/log.ts";
 import { makePeerLog } from "./peer-log.ts";
 
 it("a peer that is away for a day costs one line, and its return another", () => {

@@ -1,7 +1,7 @@
 /** What the transport says of peers, as few lines: a peer comes up or goes down once, however often it is dialled in vain. */
 import type { NodeId } from "@aether/raft/internal/types";
-import type { TransportEvent } from "../transport/peer-transport.ts";
-import type { Log } from "../process/log.ts";
+import type { TransportEvent } from "../cluster/transport/peer-transport.ts";
+import type { Log } from "../base/process/log.ts";
 
 /** Refusals of one peer for one reason are told again after this long. */
 const repeatMs = 60_000;

@@ -6,7 +6,7 @@ import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { RestoreRunner, type Restored, type Submit, type Submitted } from "../backup/restore-runner.ts";
+import { RestoreRunner, type Restored, type Submit, type Submitted } from "../cluster/backup/restore-runner.ts";
 import { leaderOf } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import type { TestClient } from "../testing/test-client.ts";

@@ -3,17 +3,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Redacted } from "effect/Redacted";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
-import type { TlsMaterial } from "../identity/tls.ts";
+import type { TlsMaterial } from "../base/pki/tls.ts";
 import { serveRoutes } from "./listen.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";
-import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { reportFatal } from "./fatal-report.ts";
 import { makeFailpoints, type FailpointPlan } from "./failpoints.ts";
 import { startAgain } from "./launch.ts";
-import { LogTail } from "../process/log-tail.ts";
-import { standardLog, type Log } from "../process/log.ts";
+import { LogTail } from "../base/process/log-tail.ts";
+import { standardLog, type Log } from "../base/process/log.ts";
 import { watchStalls } from "./stalls.ts";
-import { version } from "../process/version.ts";
+import { version } from "../base/process/version.ts";
 
 /** A stall longer than this is worth a line: heartbeats were late. */
 const stallLogMs = 200;

@@ -1,9 +1,9 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { TaskSecrets } from "../agent/resources/task-secrets.ts";
-import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
-import { agentFolder } from "../configuration/agent-folder.ts";
+import { TaskSecrets } from "../agent/workloads/resources/task-secrets.ts";
+import { dataDirOf, taskOf } from "../agent/workloads/runtime/testing/task.ts";
+import { agentFolder } from "../cluster/configuration/agent-folder.ts";
 
 function box(template: Parameters<typeof taskOf>[0] = { stay: true }) {
   const [task, warnings] = [taskOf(template), new Array<string>()];

@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { openStreamClient, type StreamAnswer } from "../client/stream-client.ts";
-import { checkpointStatement } from "../controllers/checkpoint.ts";
-import { verify } from "../identity/signing.ts";
+import { openStreamClient, type StreamAnswer } from "../cluster/client/stream-client.ts";
+import { checkpointStatement } from "../cluster/controllers/checkpoint.ts";
+import { verify } from "../base/pki/signing.ts";
 import {
   builtDaemon,
   eventually,

@@ -1,13 +1,13 @@
 /** What a running member keeps beside its log: backups and artifacts. */
 import { registry } from "@aether/core/internal/registry";
 import type { EventStore } from "@aether/store/internal/types";
-import { ArtifactService } from "../artifacts/service.ts";
-import { makePeerRepositories } from "../backup/peer-repository.ts";
-import { makeChangingBackups, type ChangingBackups } from "../backup/changing-service.ts";
-import { moveRepository } from "../backup/move-repository.ts";
-import { repositoryFolder, openBackups, remoteOf } from "../backup/service.ts";
-import { clientTls } from "../identity/tls.ts";
-import { type Gateway } from "../gateway/gateway.ts";
+import { ArtifactService } from "../workloads/artifacts/service.ts";
+import { makePeerRepositories } from "../cluster/backup/peer-repository.ts";
+import { makeChangingBackups, type ChangingBackups } from "../cluster/backup/changing-service.ts";
+import { moveRepository } from "../cluster/backup/move-repository.ts";
+import { repositoryFolder, openBackups, remoteOf } from "../cluster/backup/service.ts";
+import { clientTls } from "../base/pki/tls.ts";
+import { type Gateway } from "../cluster/gateway/gateway.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 
 export function backupsOf(d: Aetherd, store: EventStore, gateway: Gateway): ChangingBackups {

@@ -3,13 +3,13 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
-import { rewriteFile } from "../agent/resources/rewrite-file.ts";
-import { fileWithSecrets, secretsIn, withSecrets } from "../agent/resources/secrets.ts";
-import { TaskSecrets } from "../agent/resources/task-secrets.ts";
-import { runPath } from "../agent/runtime/launcher.ts";
-import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
-import type { SecretOutage } from "../agent/work/ports.ts";
-import { agentFolder } from "../configuration/agent-folder.ts";
+import { rewriteFile } from "../agent/workloads/resources/rewrite-file.ts";
+import { fileWithSecrets, secretsIn, withSecrets } from "../agent/workloads/resources/secrets.ts";
+import { TaskSecrets } from "../agent/workloads/resources/task-secrets.ts";
+import { runPath } from "../agent/workloads/runtime/launcher.ts";
+import { dataDirOf, taskOf } from "../agent/workloads/runtime/testing/task.ts";
+import type { SecretOutage } from "../agent/workloads/tasks/ports.ts";
+import { agentFolder } from "../cluster/configuration/agent-folder.ts";
 
 const text = "${secrets:cert} ${secrets:key}";
 const away = { fault: "no member", isOutage: true };

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { lackOfIsolation } from "../agent/bid/risks.ts";
-import { assignmentOf } from "../agent/runtime/testing/task.ts";
-import { toolEnvironment } from "../agent/runtime/tool.ts";
-import { endWorkIn } from "../configuration/agent-folder.ts";
+import { lackOfIsolation } from "../agent/workloads/bid/risks.ts";
+import { assignmentOf } from "../agent/workloads/runtime/testing/task.ts";
+import { toolEnvironment } from "../agent/workloads/runtime/tool.ts";
+import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { openWork, order } from "./testing/open-work.ts";
 
 const lack = spawnSync("unshare", ["--net", "true"]).status === 0 ? await lackOfIsolation("process") : "it needs root";

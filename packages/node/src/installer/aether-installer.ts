@@ -1,11 +1,11 @@
 /** The program inside the generic image: docs/internals/installer.md. */
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { thisBox as box } from "../agent/boot/box.ts";
-import { findCards } from "../agent/hardware/cards.ts";
-import { inspectHardware, machineIdentity } from "../agent/hardware/inspect.ts";
-import { factAt } from "../agent/hardware/sysfs.ts";
-import { InstallClient } from "../install-client/client.ts";
+import { thisBox as box } from "../host/boot/box.ts";
+import { findCards } from "../host/hardware/cards.ts";
+import { inspectHardware, machineIdentity } from "../host/hardware/inspect.ts";
+import { factAt } from "../host/hardware/sysfs.ts";
+import { InstallClient } from "./client.ts";
 import { Cluster } from "./cluster.ts";
 import { consoleLine, openConsole } from "./console.ts";
 import { faultText } from "./fault.ts";

@@ -3,7 +3,7 @@ import { factText } from "@aether/core/internal/metal/hardware/facts";
 import type { Disk } from "@aether/core/internal/metal/hardware/inventory";
 import { stepRepeatMs } from "@aether/core/internal/metal/install-protocol/calls";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import type { Box } from "../agent/boot/box.ts";
+import type { Box } from "../host/boot/box.ts";
 import { Refused, type Cluster } from "./cluster.ts";
 import type { Progress } from "./disk/write.ts";
 import { faultText, InstallFault } from "./fault.ts";

@@ -2,11 +2,11 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Box } from "../agent/boot/box.ts";
-import { BootVariables, type BootEntry } from "../agent/boot/efi-variables.ts";
-import { entryNames, espFiles, espName } from "../agent/boot/esp.ts";
-import { findDisks, type FoundDisk } from "../agent/hardware/disks.ts";
-import { isEsp, type Partition } from "../agent/hardware/gpt.ts";
+import type { Box } from "../host/boot/box.ts";
+import { BootVariables, type BootEntry } from "../host/boot/efi-variables.ts";
+import { entryNames, espFiles, espName } from "../host/boot/esp.ts";
+import { findDisks, type FoundDisk } from "../host/hardware/disks.ts";
+import { isEsp, type Partition } from "../host/hardware/gpt.ts";
 
 export const aetherEsp = (disk: FoundDisk): Partition | undefined =>
   disk.contents?.partitions.find(({ name }) => name === espName);

@@ -1,6 +1,6 @@
 /** The cluster as the installer sees it: calls that are repeated over all members, for a limited time. */
 import type { CallAnswer, CallName, CallRequest } from "@aether/core/internal/metal/install-protocol/calls";
-import { isPassing, isRefused, type CallRefusal, type InstallClient } from "../install-client/client.ts";
+import { isPassing, isRefused, type CallRefusal, type InstallClient } from "./client.ts";
 
 export class Refused extends Error {
   readonly refusal: CallRefusal;

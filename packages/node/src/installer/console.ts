@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, constants, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { factText } from "@aether/core/internal/metal/hardware/facts";
-import { factAt } from "../agent/hardware/sysfs.ts";
+import { factAt } from "../host/hardware/sysfs.ts";
 
 export interface Console {
   /** One line. It is not repeated. */

@@ -7,11 +7,11 @@ import { doubtAbout, guards } from "@aether/core/internal/metal/objects/disk-gua
 import { diskText, isSpared, resolveRootDisk } from "@aether/core/internal/metal/objects/disks";
 import { systemDigest, type Order } from "@aether/core/internal/metal/install-protocol/calls";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
-import { espFiles, replaceFile } from "../agent/boot/esp.ts";
-import { findCards } from "../agent/hardware/cards.ts";
-import { findDisks, type FoundDisk } from "../agent/hardware/disks.ts";
-import { targetOf } from "../agent/hardware/sysfs.ts";
-import { certificateRequest, makeKey } from "../agent/keys.ts";
+import { espFiles, replaceFile } from "../host/boot/esp.ts";
+import { findCards } from "../host/hardware/cards.ts";
+import { findDisks, type FoundDisk } from "../host/hardware/disks.ts";
+import { targetOf } from "../host/hardware/sysfs.ts";
+import { certificateRequest, makeKey } from "../agent/link/keys.ts";
 import { stepsOf, type Bench } from "./attempt.ts";
 import { aetherEsp, disableLoaders, prefer } from "./boot-order.ts";
 import { mib } from "./disk/layout.ts";

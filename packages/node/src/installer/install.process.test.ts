@@ -3,9 +3,9 @@ import { closeSync, openSync, readFileSync, rmSync, statSync, writeSync } from "
 import { join } from "node:path";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import { describe, expect, it } from "vitest";
-import { bootInstallerNext } from "../agent/boot/boot-installer.ts";
-import { findDisks } from "../agent/hardware/disks.ts";
-import { agentFolder } from "../configuration/agent-folder.ts";
+import { bootInstallerNext } from "../agent/metal/boot-installer.ts";
+import { findDisks } from "../host/hardware/disks.ts";
+import { agentFolder } from "../cluster/configuration/agent-folder.ts";
 import { bootDiskNext } from "./boot-order.ts";
 import { mib } from "./disk/layout.ts";
 import { readOrigin } from "./origin.ts";

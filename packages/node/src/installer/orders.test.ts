@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { aDisk, anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { casesOf, FakeRoot } from "../agent/hardware/testing/fake-root.ts";
-import type { Call } from "../install-client/client.ts";
+import { casesOf, FakeRoot } from "../host/hardware/testing/fake-root.ts";
+import type { Call } from "./client.ts";
 import { stepsOf } from "./attempt.ts";
 import { Cluster } from "./cluster.ts";
 import { consoleLine } from "./console.ts";

@@ -1,10 +1,10 @@
 /** Where the running installer was started from. It is read at once, because a person may take the stick to the next machine. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Box } from "../agent/boot/box.ts";
-import { BootVariables } from "../agent/boot/efi-variables.ts";
-import { entryNames, espFiles } from "../agent/boot/esp.ts";
-import { findDisks, mediumLabel } from "../agent/hardware/disks.ts";
+import type { Box } from "../host/boot/box.ts";
+import { BootVariables } from "../host/boot/efi-variables.ts";
+import { entryNames, espFiles } from "../host/boot/esp.ts";
+import { findDisks, mediumLabel } from "../host/hardware/disks.ts";
 
 export interface Origin {
   /** The installer's UKI. Null after a boot from the network. */

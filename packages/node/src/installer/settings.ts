@@ -3,9 +3,9 @@ import { parseToken, type Token } from "@aether/core/internal/cluster/agent-prot
 import { parseIp } from "@aether/core/internal/metal/hardware/ip";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
-import type { InstallerAccess } from "../agent/boot/esp.ts";
-import { bytesAt } from "../agent/hardware/sysfs.ts";
-import { addedAddresses } from "../agent/join-settings.ts";
+import type { InstallerAccess } from "../host/boot/esp.ts";
+import { bytesAt } from "../host/hardware/sysfs.ts";
+import { addedAddresses } from "../agent/link/join-settings.ts";
 import { InstallFault } from "./fault.ts";
 import type { ImageNetwork } from "./network/bring-up.ts";
 

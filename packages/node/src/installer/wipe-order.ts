@@ -1,8 +1,8 @@
 /** The order `wipe`, and the wipes of an installation's other disks. */
 import { diskText } from "@aether/core/internal/metal/objects/disks";
 import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
-import type { Box } from "../agent/boot/box.ts";
-import { findDisks, type FoundDisk } from "../agent/hardware/disks.ts";
+import type { Box } from "../host/boot/box.ts";
+import { findDisks, type FoundDisk } from "../host/hardware/disks.ts";
 import { stepsOf, type Bench } from "./attempt.ts";
 import { aetherEsp, disableLoaders, prefer } from "./boot-order.ts";
 import { confirmDisk, pinned, resolveWipes, type PinnedWipe } from "./disk/pinned.ts";

@@ -11,9 +11,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMemberPort } from "@aether/cloud/internal/local/ports";
 import type { Role } from "@aether/core/internal/kernel/event";
-import { daemonNodeOptions } from "../process/node-options.ts";
-import { deriveCa, deriveCaKey, type ClusterCa } from "../identity/cluster-ca.ts";
-import { clientTls, type TlsMaterial } from "../identity/tls.ts";
+import { daemonNodeOptions } from "../base/process/node-options.ts";
+import { deriveCa, deriveCaKey, type ClusterCa } from "../base/pki/cluster-ca.ts";
+import { clientTls, type TlsMaterial } from "../base/pki/tls.ts";
 import { makeTestClient, type TestClient } from "./test-client.ts";
 
 export interface ClusterHarnessOptions {

@@ -6,9 +6,9 @@ import { mkdir, open, readdir, readFile, rm, symlink, writeFile } from "node:fs/
 import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { make as redact } from "effect/Redacted";
-import { endWorkIn } from "../configuration/agent-folder.ts";
-import { bundleMark, paths } from "../enrolment/start-script.ts";
-import { readUserData } from "../enrolment/user-data.ts";
+import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
+import { bundleMark, paths } from "../cluster/enrolment/start-script.ts";
+import { readUserData } from "../cluster/enrolment/user-data.ts";
 import { parseUnit, type UnitFile } from "./unit-file.ts";
 
 export interface MachineParts {

@@ -5,9 +5,9 @@ import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoin
 import { parseToken } from "@aether/core/internal/cluster/agent-protocol/token";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { Agent } from "../agent/agent.ts";
-import { makeDial } from "../agent/dial.ts";
-import { isFinal, joinOnce, type JoinRefusal } from "../agent/join.ts";
-import { isSignedBy } from "../agent/keys.ts";
+import { makeDial } from "../agent/link/dial.ts";
+import { isFinal, joinOnce, type JoinRefusal } from "../agent/link/join.ts";
+import { isSignedBy } from "../agent/link/keys.ts";
 import type { AgentIdentity, AgentPorts } from "../agent/ports.ts";
 
 /** Tries for as long as the cluster is not ready. */

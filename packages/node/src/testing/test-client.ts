@@ -1,7 +1,7 @@
 /** A plain HTTPS client for tests: one question, one answer, headers in sight, no retries of its own. */
 import { Agent, request } from "node:https";
 import type { IncomingHttpHeaders } from "node:http";
-import type { ClientTlsOptions } from "../identity/tls.ts";
+import type { ClientTlsOptions } from "../base/pki/tls.ts";
 
 export interface TestAnswer {
   readonly status: number;

@@ -1,6 +1,6 @@
 /** The agents of a run: puts boxes, hubs, operator, faults and rules together, and says what is left to settle after the faults. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { jobs } from "@aether/node/internal/sessions/testing/job-noun";
+import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { AgentsPlan } from "../plan-agents.ts";
 import { nameAt } from "../world/names.ts";

@@ -2,8 +2,8 @@
 import { agentAddressOf, agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { Agent } from "@aether/node/internal/agent/agent";
-import { isFinal } from "@aether/node/internal/agent/join";
-import { secretHash } from "@aether/node/internal/agent/keys";
+import { isFinal } from "@aether/node/internal/agent/link/join";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
 import type { AgentIdentity, AgentPorts, DialEvents, Ending, Orders, View, Work } from "@aether/node/internal/agent/ports";
 import { addressOf } from "../world/names.ts";
 import type { Stream } from "../world/stream.ts";

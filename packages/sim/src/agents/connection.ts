@@ -1,8 +1,8 @@
 /** A connection from a box to a member. As in TCP, frames keep their order and wait while the way is cut; a reset loses them. */
 import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { DialEvents } from "@aether/node/internal/agent/ports";
-import type { Accepted } from "@aether/node/internal/sessions/hub";
-import type { AgentCertificate } from "@aether/node/internal/sessions/ports";
+import type { Accepted } from "@aether/node/internal/cluster/agent-sessions/hub";
+import type { AgentCertificate } from "@aether/node/internal/cluster/agent-sessions/ports";
 import { clusterId } from "../world/names.ts";
 import type { Stream } from "../world/stream.ts";
 import type { Process } from "../world/world.ts";

@@ -1,9 +1,9 @@
 /** The product's hub on every running member. Certificates are JSON here, and a key is its own digest. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { makeLog } from "@aether/node/internal/process/log";
-import { askMembers } from "@aether/node/internal/sessions/ask-members";
-import { Hub } from "@aether/node/internal/sessions/hub";
-import type { Liveness } from "@aether/node/internal/sessions/liveness";
+import { makeLog } from "@aether/node/internal/base/process/log";
+import { askMembers } from "@aether/node/internal/cluster/agent-sessions/ask-members";
+import { Hub } from "@aether/node/internal/cluster/agent-sessions/hub";
+import type { Liveness } from "@aether/node/internal/cluster/agent-sessions/liveness";
 import {
   certificateDays,
   type AgentCertificate,
@@ -11,8 +11,8 @@ import {
   type Confirmation,
   type Heard,
   type SessionPorts,
-} from "@aether/node/internal/sessions/ports";
-import type { Question, Reply } from "@aether/node/internal/sessions/questions";
+} from "@aether/node/internal/cluster/agent-sessions/ports";
+import type { Question, Reply } from "@aether/node/internal/cluster/agent-sessions/questions";
 import type { Running, SimNode } from "../cluster/node.ts";
 import type { StartParts } from "../cluster/start.ts";
 import { clusterId } from "../world/names.ts";

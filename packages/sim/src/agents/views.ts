@@ -7,7 +7,7 @@ import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { members } from "@aether/core/internal/cluster/member/state";
 import type { View } from "@aether/node/internal/agent/ports";
-import { jobs } from "@aether/node/internal/sessions/testing/job-noun";
+import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
 
 const refusal = "needs a newer agent";
 const lineOf = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");

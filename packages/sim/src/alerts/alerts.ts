@@ -6,9 +6,9 @@ import { SetAlertRule } from "@aether/core/internal/monitoring/alert-rule/comman
 import type { Command } from "@aether/core/internal/kernel/command";
 import { SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
 import type { Notification } from "@aether/core/internal/monitoring/receiver/text";
-import type { Outcome } from "@aether/node/internal/alerts/courier";
-import { judgeControllers } from "@aether/node/internal/alerts/judge-controllers";
-import { notifierController } from "@aether/node/internal/alerts/notifier";
+import type { Outcome } from "@aether/node/internal/monitoring/alerts/courier";
+import { judgeControllers } from "@aether/node/internal/monitoring/alerts/judge-controllers";
+import { notifierController } from "@aether/node/internal/monitoring/alerts/notifier";
 import { Scene } from "../agents/scene.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { insist } from "../cluster/newcomers.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { zstdDecompressSync } from "node:zlib";
 import { scanningWorld } from "@aether/core/internal/testing/full-scan";
-import { levelFeature } from "@aether/node/internal/transport/handshake";
+import { levelFeature } from "@aether/node/internal/cluster/transport/handshake";
 import * as modules from "./modules.ts";
 
 /** The old build is called with today's arguments, and ignores the options that it does not know. */

@@ -1,6 +1,6 @@
 /** A watcher: follows the whole log through one member after another, and writes down every line with its time. */
-import { openHttpClient } from "@aether/node/internal/client/http-client";
-import type { ClientTlsOptions } from "@aether/node/internal/identity/tls";
+import { openHttpClient } from "@aether/node/internal/cluster/client/http-client";
+import type { ClientTlsOptions } from "@aether/node/internal/base/pki/tls";
 import type { Stream } from "../world/stream.ts";
 import type { SeenEntry, Watched } from "./evidence.ts";
 

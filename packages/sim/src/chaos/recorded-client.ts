@@ -7,8 +7,8 @@ import {
   type StreamAnswer,
   type StreamClient,
   type StreamRead,
-} from "@aether/node/internal/client/stream-client";
-import type { ClientTlsOptions } from "@aether/node/internal/identity/tls";
+} from "@aether/node/internal/cluster/client/stream-client";
+import type { ClientTlsOptions } from "@aether/node/internal/base/pki/tls";
 import type { Command, Reason } from "@aether/core/internal/kernel/command";
 import type { SettingRow } from "@aether/core/internal/cluster/setting/state";
 import { absent, type KeyCall, type KeyState } from "../checks/key-model.ts";

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { memberFacts } from "@aether/node/internal/testing/cluster-facts";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
-import { clientTls } from "@aether/node/internal/identity/tls";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { makeStream, type Stream } from "../world/stream.ts";
 import type { KeyState } from "../checks/key-model.ts";
 import { Daemons } from "./chaos-cluster.ts";

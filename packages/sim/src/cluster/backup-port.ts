@@ -1,12 +1,12 @@
 /** The product's controllers of backups, with repositories on simulated disks, mirrored over the simulated network, and a modelled remote. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
-import { BackupController } from "@aether/node/internal/backup/controller";
-import type { MirrorSource } from "@aether/node/internal/backup/mirror";
-import type { BackupPort } from "@aether/node/internal/backup/passes";
-import { Pusher } from "@aether/node/internal/backup/pusher";
-import { packsFolder, RepositoryHome } from "@aether/node/internal/backup/repository-home";
-import type { Log } from "@aether/node/internal/process/log";
+import { BackupController } from "@aether/node/internal/cluster/backup/controller";
+import type { MirrorSource } from "@aether/node/internal/cluster/backup/mirror";
+import type { BackupPort } from "@aether/node/internal/cluster/backup/passes";
+import { Pusher } from "@aether/node/internal/cluster/backup/pusher";
+import { packsFolder, RepositoryHome } from "@aether/node/internal/cluster/backup/repository-home";
+import type { Log } from "@aether/node/internal/base/process/log";
 import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
 import { wholeFile, type FileFolder } from "@aether/store/internal/file-folder";
 import type { FolderTree } from "@aether/store/internal/folder-tree";

@@ -5,10 +5,10 @@
 import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/internal/contract/provider";
 import { AdoptInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { secretHash } from "@aether/node/internal/agent/keys";
-import { CloudSwitch, type CloudSwitchParts } from "@aether/node/internal/fencing/cloud-switch";
-import { makeCall, placesBeside } from "@aether/node/internal/fleet/calls";
-import type { CloudPort } from "@aether/node/internal/fleet/controller";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
+import { CloudSwitch, type CloudSwitchParts } from "@aether/node/internal/fencing/fence/cloud-switch";
+import { makeCall, placesBeside } from "@aether/node/internal/maintenance/provisioning/calls";
+import type { CloudPort } from "@aether/node/internal/maintenance/provisioning/controller";
 import { callback, fail, succeed, type Effect } from "effect/Effect";
 import { hold } from "../checks/violation.ts";
 import { addressOf } from "../world/names.ts";

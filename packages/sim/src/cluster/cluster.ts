@@ -1,10 +1,10 @@
 /** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import type { OpenSwitch } from "@aether/node/internal/fencing/power-switch";
-import type { NodeController } from "@aether/node/internal/runner/controller";
-import type { Liveness } from "@aether/node/internal/sessions/liveness";
-import type { Question, Reply } from "@aether/node/internal/sessions/questions";
+import type { OpenSwitch } from "@aether/node/internal/fencing/devices/power-switch";
+import type { NodeController } from "@aether/node/internal/cluster/runner/controller";
+import type { Liveness } from "@aether/node/internal/cluster/agent-sessions/liveness";
+import type { Question, Reply } from "@aether/node/internal/cluster/agent-sessions/questions";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
 import {
   type Entry,

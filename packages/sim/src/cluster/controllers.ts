@@ -1,11 +1,11 @@
 /** Starts the daemon's list of controllers on a simulated node. */
 import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
-import type { OpenSwitch } from "@aether/node/internal/fencing/power-switch";
-import type { LeaderDutiesOptions } from "@aether/node/internal/controllers/leader-duties";
-import { makeRefusalLedger, type RefusalLedger } from "@aether/node/internal/gateway/refusals";
-import { endpointController, type EndpointPorts } from "@aether/node/internal/names/endpoint-controller";
-import { makeLog } from "@aether/node/internal/process/log";
-import { Liveness } from "@aether/node/internal/sessions/liveness";
+import type { OpenSwitch } from "@aether/node/internal/fencing/devices/power-switch";
+import type { LeaderDutiesOptions } from "@aether/node/internal/cluster/controllers/leader-duties";
+import { makeRefusalLedger, type RefusalLedger } from "@aether/node/internal/cluster/gateway/refusals";
+import { endpointController, type EndpointPorts } from "@aether/node/internal/delivery/dns/endpoint-controller";
+import { makeLog } from "@aether/node/internal/base/process/log";
+import { Liveness } from "@aether/node/internal/cluster/agent-sessions/liveness";
 import { clusterId, clusterName } from "../world/names.ts";
 import { backupPort } from "./backup-port.ts";
 import type { Running } from "./node.ts";

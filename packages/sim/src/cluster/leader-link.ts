@@ -3,7 +3,7 @@
  * connection, there is one answer. (The product's own link is a websocket over TLS, under test elsewhere.)
  */
 import { reject, type Reason } from "@aether/core/internal/kernel/command";
-import type { LeaderLink } from "@aether/node/internal/gateway/gateway";
+import type { LeaderLink } from "@aether/node/internal/cluster/gateway/gateway";
 import type { Answer } from "@aether/store/internal/types";
 import type { Cluster } from "./cluster.ts";
 import type { SimNode } from "./node.ts";

@@ -1,8 +1,8 @@
 /** A node without a number asks to join, as a daemon without a data folder does, until it is given one. */
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { Place } from "@aether/node/internal/member/join";
-import type { PeerStatus } from "@aether/node/internal/member/peer-status";
-import type { PeerAddress } from "@aether/node/internal/member/peer-addresses";
+import type { Place } from "@aether/node/internal/cluster/member/join";
+import type { PeerStatus } from "@aether/node/internal/cluster/member/peer-status";
+import type { PeerAddress } from "@aether/node/internal/cluster/member/peer-addresses";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, clusterName } from "../world/names.ts";
 import type { SimNode } from "./node.ts";

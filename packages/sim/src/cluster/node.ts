@@ -1,9 +1,9 @@
 /** One node: a disk that stays, and now and then a process on it. */
-import type { Watermark, Watermarks } from "@aether/node/internal/member/watermarks";
-import type { Gateway } from "@aether/node/internal/gateway/gateway";
-import type { PeerStatus } from "@aether/node/internal/member/peer-status";
-import type { PeerAddress } from "@aether/node/internal/member/peer-addresses";
-import type { RefusalLedger } from "@aether/node/internal/gateway/refusals";
+import type { Watermark, Watermarks } from "@aether/node/internal/cluster/member/watermarks";
+import type { Gateway } from "@aether/node/internal/cluster/gateway/gateway";
+import type { PeerStatus } from "@aether/node/internal/cluster/member/peer-status";
+import type { PeerAddress } from "@aether/node/internal/cluster/member/peer-addresses";
+import type { RefusalLedger } from "@aether/node/internal/cluster/gateway/refusals";
 import type { Driver } from "@aether/raft/internal/driver/driver";
 import type { EntryId, LogStorage, NodeId, OpenVerdict } from "@aether/raft/internal/types";
 import { decodeHard, hardKey } from "@aether/store/internal/log/keys";

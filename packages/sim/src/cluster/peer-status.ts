@@ -2,9 +2,9 @@
  * What daemons say to each other besides Raft, with the product's rules: others confirm a disk before its process takes
  * part, and once a second everybody hears what the others know.
  */
-import type { AddressBook } from "@aether/node/internal/member/address-book";
-import type { PeerStatus } from "@aether/node/internal/member/peer-status";
-import type { Watermarks } from "@aether/node/internal/member/watermarks";
+import type { AddressBook } from "@aether/node/internal/cluster/member/address-book";
+import type { PeerStatus } from "@aether/node/internal/cluster/member/peer-status";
+import type { Watermarks } from "@aether/node/internal/cluster/member/watermarks";
 import { Violation } from "../checks/violation.ts";
 import type { Process } from "../world/world.ts";
 import type { Cluster } from "./cluster.ts";

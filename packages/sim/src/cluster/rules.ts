@@ -4,7 +4,7 @@ import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makeRegistry, type Registry } from "@aether/core/internal/kernel/registry";
 import { registry } from "@aether/core/internal/registry";
 import type { SettingRow } from "@aether/core/internal/cluster/setting/state";
-import { job, jobs, PlaceJob } from "@aether/node/internal/sessions/testing/job-noun";
+import { job, jobs, PlaceJob } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
 import type { Stream } from "../world/stream.ts";
 
 /** The rules that ship; or, to see that the digests notice, rules that throw dice while they evolve. */

@@ -1,5 +1,5 @@
 /** What has to be so at any moment, looked at now and then: what members count on is there. */
-import { watermarksOfLeader } from "@aether/node/internal/member/watermarks";
+import { watermarksOfLeader } from "@aether/node/internal/cluster/member/watermarks";
 import type { CoreStatus } from "@aether/raft/internal/types";
 import type { Cluster } from "./cluster.ts";
 import type { Running, SimNode } from "./node.ts";

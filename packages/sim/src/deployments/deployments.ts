@@ -5,8 +5,8 @@ import { PromoteDeployment, ResumeDeployment, RollBackDeployment } from "@aether
 import { deployments, deploymentsOf } from "@aether/core/internal/delivery/deployment/state";
 import { routings } from "@aether/core/internal/delivery/routing/state";
 import { trafficTopic } from "@aether/core/internal/delivery/routing/traffic";
-import { Entrance } from "@aether/node/internal/agent/entrance/entrance";
-import type { EntrancePorts } from "@aether/node/internal/agent/entrance/ports";
+import { Entrance } from "@aether/node/internal/agent/delivery/ingress/entrance";
+import type { EntrancePorts } from "@aether/node/internal/agent/delivery/ingress/ports";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import { Scene } from "../agents/scene.ts";
 import type { Equip } from "../workloads/machine.ts";

@@ -2,7 +2,7 @@
 import type { Routing } from "@aether/core/internal/delivery/routing/spec";
 import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
-import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/internal/agent/entrance/ports";
+import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/internal/agent/delivery/ingress/ports";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import type { Stream } from "../world/stream.ts";

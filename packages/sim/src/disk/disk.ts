@@ -1,4 +1,4 @@
-import type { TextFile } from "@aether/node/internal/member/watermarks";
+import type { TextFile } from "@aether/node/internal/cluster/member/watermarks";
 import type { Stream } from "../world/stream.ts";
 import type { Device } from "./device.ts";
 import { LogDisk } from "./log-disk.ts";

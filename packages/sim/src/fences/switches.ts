@@ -1,6 +1,6 @@
 /** The power switches of boxes and members. Each session has at most one fault. */
 import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
-import type { PowerReading, PowerSwitch } from "@aether/node/internal/fencing/power-switch";
+import type { PowerReading, PowerSwitch } from "@aether/node/internal/fencing/devices/power-switch";
 import type { Box } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import type { SimNode } from "../cluster/node.ts";

@@ -6,7 +6,7 @@ import { chosenBy, type Chosen } from "@aether/core/internal/cluster/backup-form
 import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
-import { RestoreRunner, type Restored, type Submitted } from "@aether/node/internal/backup/restore-runner";
+import { RestoreRunner, type Restored, type Submitted } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Answer } from "@aether/store/internal/types";
 import { wantedFiles } from "../checks/restores.ts";
 import { hold } from "../checks/violation.ts";

@@ -2,9 +2,9 @@
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
 import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
-import { secretHash } from "@aether/node/internal/agent/keys";
-import { runInstaller, type FakeBox } from "@aether/node/internal/installs/testing/fake-installer";
-import { bootFakeSystem } from "@aether/node/internal/installs/testing/fake-system";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
+import { runInstaller, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
+import { bootFakeSystem } from "@aether/node/internal/metal/installs/testing/fake-system";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import type { MachinesPlan } from "../plan-machines.ts";

@@ -16,7 +16,7 @@ import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { machines } from "@aether/core/internal/metal/machine/state";
 import { SetSetting } from "@aether/core/internal/cluster/setting/commands";
 import { settings } from "@aether/core/internal/cluster/setting/state";
-import { secretHash } from "@aether/node/internal/agent/keys";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
 import type { Computer, Lab } from "./computer.ts";
 
 const digest = `sha256:${"d".repeat(64)}`;

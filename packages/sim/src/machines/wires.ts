@@ -2,10 +2,10 @@
 import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { pollMs } from "@aether/core/internal/metal/install-protocol/calls";
 import type { DialEvents } from "@aether/node/internal/agent/ports";
-import type { Call } from "@aether/node/internal/install-client/client";
-import { InstallDesk } from "@aether/node/internal/installs/desk";
-import type { Accepted } from "@aether/node/internal/sessions/hub";
-import type { AgentCertificate } from "@aether/node/internal/sessions/ports";
+import type { Call } from "@aether/node/internal/installer/client";
+import { InstallDesk } from "@aether/node/internal/metal/installs/desk";
+import type { Accepted } from "@aether/node/internal/cluster/agent-sessions/hub";
+import type { AgentCertificate } from "@aether/node/internal/cluster/agent-sessions/ports";
 import { Hubs, type Serving } from "../agents/hubs.ts";
 import type { Scene } from "../agents/scene.ts";
 import { clusterId, nameAt } from "../world/names.ts";

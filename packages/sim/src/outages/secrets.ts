@@ -3,7 +3,7 @@ import { secretGrants } from "@aether/core/internal/secret-grants";
 import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
-import { seal, unseal, type SealingKey } from "@aether/node/internal/secrets/seal";
+import { seal, unseal, type SealingKey } from "@aether/node/internal/workloads/secrets/seal";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import { insist } from "../cluster/newcomers.ts";

@@ -4,7 +4,7 @@
  */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { sizeMax } from "@aether/core/internal/kernel/grammar";
-import { settledLevel } from "@aether/node/internal/member/levels";
+import { settledLevel } from "@aether/node/internal/cluster/member/levels";
 import { type Build, oldBuild, presentBuild } from "../builds/build.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { addressOf, clusterName } from "../world/names.ts";

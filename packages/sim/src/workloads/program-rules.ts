@@ -1,5 +1,5 @@
 /** What must hold of the programs that really run, judged before each start and after each entry. */
-import type { Task } from "@aether/node/internal/agent/runtime/runtime";
+import type { Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import type { WorkEvent } from "./log-rules.ts";

@@ -1,6 +1,6 @@
 /** The programs of one box, and the runtime through which an agent's process sees them. They outlive that process, but not the boot. */
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
-import type { Observation, Runtime, Task } from "@aether/node/internal/agent/runtime/runtime";
+import type { Observation, Runtime, Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import type { Stream } from "../world/stream.ts";

@@ -1,8 +1,8 @@
 /** What the trial kills, and which losses a kill explains. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { healthPath } from "@aether/node/internal/agent/entrance/own-paths";
-import { get } from "@aether/node/internal/agent/entrance/testing/instance";
-import { isAlive, sendSignal, signalGroup } from "@aether/node/internal/agent/runtime/processes";
+import { healthPath } from "@aether/node/internal/agent/delivery/ingress/own-paths";
+import { get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { isAlive, sendSignal, signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
 import type { MemberAnswer } from "../../context/api.ts";
 import type { Exchange } from "./load.ts";
 import type { Entrance, Site } from "./site.ts";

@@ -9,11 +9,11 @@ import { declaredService } from "@aether/core/internal/delivery/blueprint/servic
 import { isFinal, type State } from "@aether/core/internal/delivery/deployment/transitions";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { haproxyObstacle } from "@aether/node/internal/agent/entrance/haproxy/haproxy";
-import { ProxyFolder } from "@aether/node/internal/agent/entrance/proxy-folder";
-import { freePort } from "@aether/node/internal/agent/entrance/testing/instance";
-import { parseProcess, type ProcessId } from "@aether/node/internal/agent/runtime/processes";
-import { openHttpClient, type HttpClient } from "@aether/node/internal/client/http-client";
+import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
+import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
+import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { parseProcess, type ProcessId } from "@aether/node/internal/agent/workloads/runtime/processes";
+import { openHttpClient, type HttpClient } from "@aether/node/internal/cluster/client/http-client";
 import type { Written } from "../../context/api.ts";
 import { currentClient } from "../../testing/many-settings.ts";
 import { Operator } from "../../testing/operator.ts";

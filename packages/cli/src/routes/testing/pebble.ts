@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { freePort, get } from "@aether/node/internal/agent/entrance/testing/instance";
+import { freePort, get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 
 export const hasPebble = spawnSync("pebble", ["-h"]).error === undefined;
 

@@ -1,9 +1,9 @@
 /** A store of the caller's own had no `onRoleChanged` up to 0.2.0: its role is polled. */
 import { withField, withOwnWorld, type Loose } from "../../core/parameters.ts";
 import type { EventStore } from "../../store/types.ts";
-import * as current from "@aether/node/internal/backup/service";
+import * as current from "@aether/node/internal/cluster/backup/service";
 
-export * from "@aether/node/internal/backup/service";
+export * from "@aether/node/internal/cluster/backup/service";
 
 type OwnStore = Loose<Omit<EventStore, "onRoleChanged">>;
 const lookMs = 200;

@@ -1,5 +1,5 @@
-import * as current from "@aether/node/internal/backup/staging";
+import * as current from "@aether/node/internal/cluster/backup/staging";
 import { withOwnWorld } from "../../core/parameters.ts";
 
-export * from "@aether/node/internal/backup/staging";
+export * from "@aether/node/internal/cluster/backup/staging";
 export const restoreUnderWay = withOwnWorld(current.restoreUnderWay);

@@ -1,8 +1,8 @@
 /** The leader's controllers as the one loop that they were up to 0.2.0. */
-import * as current from "@aether/node/internal/controllers/leader-duties";
+import * as current from "@aether/node/internal/cluster/controllers/leader-duties";
 import { poll, PolledControllers, submitterOf } from "../polling.ts";
 
-export * from "@aether/node/internal/controllers/leader-duties";
+export * from "@aether/node/internal/cluster/controllers/leader-duties";
 export type LeaderDuties = Pick<PolledControllers, "stopped" | "observeRole" | "look">;
 
 const lookMs = 200;

@@ -1,11 +1,11 @@
 /** The recording of refusals as the loop that it was up to 0.2.0. */
 import { randomUUID } from "node:crypto";
-import * as current from "@aether/node/internal/controllers/refusal-recorder";
-import type { RefusalLedger } from "@aether/node/internal/gateway/refusals";
-import type { Fields, Log } from "@aether/node/internal/process/log";
+import * as current from "@aether/node/internal/cluster/controllers/refusal-recorder";
+import type { RefusalLedger } from "@aether/node/internal/cluster/gateway/refusals";
+import type { Fields, Log } from "@aether/node/internal/base/process/log";
 import { poll } from "../polling.ts";
 
-export * from "@aether/node/internal/controllers/refusal-recorder";
+export * from "@aether/node/internal/cluster/controllers/refusal-recorder";
 
 export interface RefusalRecorderOptions extends Pick<current.RefusalControllerParts, "node" | "gateway"> {
   readonly ledger: Omit<RefusalLedger, "onCounted">;

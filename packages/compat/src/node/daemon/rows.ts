@@ -1,4 +1,4 @@
-import * as current from "@aether/node/internal/member/rows";
+import * as current from "@aether/node/internal/cluster/member/rows";
 import { withOwnWorld } from "../../core/parameters.ts";
 
 export const clusterRow = withOwnWorld(current.clusterRow);

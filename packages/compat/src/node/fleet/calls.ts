@@ -1,12 +1,15 @@
 /** Calls with the field names of 0.2.0. */
 import type { Call } from "../../core/fleet/plan.ts";
 import { withOwnWorld } from "../../core/parameters.ts";
-import * as current from "@aether/node/internal/fleet/calls";
+import * as current from "@aether/node/internal/maintenance/provisioning/calls";
 import { fromBirth, toBirth, type Births, type Enrol } from "../adapters.ts";
 import { toOlder, type Outcome } from "./outcome.ts";
 
-export * from "@aether/node/internal/fleet/calls";
-export { type ConditionText as TroubleText, conditionOf as troubleOf } from "@aether/node/internal/fleet/calls";
+export * from "@aether/node/internal/maintenance/provisioning/calls";
+export {
+  type ConditionText as TroubleText,
+  conditionOf as troubleOf,
+} from "@aether/node/internal/maintenance/provisioning/calls";
 export type { Outcome } from "./outcome.ts";
 
 export interface CallParts extends Omit<current.CallParts, "joins" | "enrol"> {

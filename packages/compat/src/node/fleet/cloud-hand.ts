@@ -2,7 +2,7 @@
 import { ResolveInstanceCondition } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
 import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { asWorld } from "../../core/parameters.ts";
-import { connectCloud } from "@aether/node/internal/fleet/connect";
+import { connectCloud } from "@aether/node/internal/maintenance/provisioning/connect";
 import { FleetHand, type HandParts } from "./hand.ts";
 import type { FleetParts } from "./service.ts";
 

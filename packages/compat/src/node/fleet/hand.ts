@@ -1,12 +1,12 @@
 /** A `FleetExecutor` for each leadership, behind the one object of 0.2.0. */
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Call, FleetSettings } from "../../core/fleet/plan.ts";
-import { FleetExecutor, type Cloud, type ExecutorParts } from "@aether/node/internal/fleet/executor";
-import type { ControllerContext, Reconciler } from "@aether/node/internal/runner/controller";
+import { FleetExecutor, type Cloud, type ExecutorParts } from "@aether/node/internal/maintenance/provisioning/executor";
+import type { ControllerContext, Reconciler } from "@aether/node/internal/cluster/runner/controller";
 import { PolledControllers, type PolledStore } from "../polling.ts";
 import { fromOlder, taskOf, type Chore, type Outcome } from "./outcome.ts";
 
-export { atOnce } from "@aether/node/internal/fleet/executor";
+export { atOnce } from "@aether/node/internal/maintenance/provisioning/executor";
 export type { Chore } from "./outcome.ts";
 
 interface LeaderParts extends Pick<ExecutorParts, "cluster" | "submit" | "caughtUp" | "log" | "now"> {

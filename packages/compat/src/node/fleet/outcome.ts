@@ -1,6 +1,6 @@
 /** Up to 0.2.0 an outcome's `observation` and `condition` were `sight` and `trouble`, and a periodic task was a chore. */
-import type * as current from "@aether/node/internal/fleet/calls";
-import type { PeriodicTask } from "@aether/node/internal/fleet/executor";
+import type * as current from "@aether/node/internal/maintenance/provisioning/calls";
+import type { PeriodicTask } from "@aether/node/internal/maintenance/provisioning/executor";
 
 export interface Outcome extends Pick<current.Outcome, "receipts" | "again"> {
   readonly sight: current.Outcome["observation"];

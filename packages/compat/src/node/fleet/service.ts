@@ -1,7 +1,11 @@
 /** `instanceController` as the loop that it was up to 0.2.0. */
 import type { EventStore } from "../../store/types.ts";
-import type { ConnectParts } from "@aether/node/internal/fleet/connect";
-import { instanceController, type CloudPort, type InstanceControllerParts } from "@aether/node/internal/fleet/controller";
+import type { ConnectParts } from "@aether/node/internal/maintenance/provisioning/connect";
+import {
+  instanceController,
+  type CloudPort,
+  type InstanceControllerParts,
+} from "@aether/node/internal/maintenance/provisioning/controller";
 import { poll, PolledControllers, submitterOf, type PolledStore } from "../polling.ts";
 
 export interface FleetParts
@@ -16,7 +20,8 @@ export function startFleet(p: FleetParts): () => Promise<void> {
   const { cluster, node } = p.configuration;
   const listeners = new Set<() => void>();
   const cloud: CloudPort = {
-    connect: async (request) => (await import("@aether/node/internal/fleet/connect")).connectCloud({ ...p, ...request }),
+    connect: async (request) =>
+      (await import("@aether/node/internal/maintenance/provisioning/connect")).connectCloud({ ...p, ...request }),
     onChange: (changed) => {
       listeners.add(changed);
       return () => listeners.delete(changed);

@@ -14,7 +14,7 @@ export const SecretPath = Schema.String.check(
   ),
 );
 
-/** `data` is nonce, ciphertext and tag; only node/src/secrets/seal.ts reads it. */
+/** `data` is nonce, ciphertext and tag; only node/src/workloads/secrets/seal.ts reads it. */
 export const Sealed = Schema.Struct({ keyId: hex(16, 16), data: matching(/^[A-Za-z0-9+/=]{40,88000}$/, "a sealed value") });
 export type Sealed = typeof Sealed.Type;
 

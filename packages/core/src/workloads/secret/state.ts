@@ -45,7 +45,7 @@ export const secrets: Table<SecretRow, "key" | "owner" | "removed"> = {
 
 export const sealedAt = (world: World, path: string): Sealed | undefined => world.get(secrets, path)?.row.sealed ?? undefined;
 
-/** How many values this key still seals. `keyIdOf` in node/src/secrets/seal.ts gives the id of a CA's key. */
+/** How many values this key still seals. `keyIdOf` in node/src/workloads/secrets/seal.ts gives the id of a CA's key. */
 export const countSealedBy = (world: World, keyId: string): number => world.countBy(secrets, "key", keyId);
 
 export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { at, actor }: EventContext): SecretRow | undefined {

@@ -5,11 +5,11 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
-import { DeadmanProcess } from "../../agent/deadman/deadman-process.ts";
-import { pidFile } from "../../agent/runtime/container/podman.ts";
-import { isAlive, processOf, signalGroup } from "../../agent/runtime/processes.ts";
-import { assignmentOf } from "../../agent/runtime/testing/task.ts";
-import { textIn } from "../../agent/telemetry/reading.ts";
+import { DeadmanProcess } from "../../agent/fencing/deadman/deadman-process.ts";
+import { pidFile } from "../../agent/workloads/runtime/container/podman.ts";
+import { isAlive, processOf, signalGroup } from "../../agent/workloads/runtime/processes.ts";
+import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
+import { textIn } from "../../agent/monitoring/telemetry/reading.ts";
 import { clock, openWork, order } from "./open-work.ts";
 
 assert.equal(hostname(), "guest", "this arms a watchdog; use npm run deadman-guest");

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { bootClock } from "../../agent/boot-clock.ts";
 import { NodeWork } from "../../agent/node-work.ts";
-import { addressTowards } from "../../agent/resources/addresses.ts";
-import { bootId } from "../../agent/runtime/processes.ts";
-import { emptyView } from "../../agent/view.ts";
-import { agentFolder } from "../../configuration/agent-folder.ts";
+import { addressTowards } from "../../agent/workloads/resources/addresses.ts";
+import { bootId } from "../../agent/workloads/runtime/processes.ts";
+import { emptyView } from "../../agent/link/view.ts";
+import { agentFolder } from "../../cluster/configuration/agent-folder.ts";
 
 export const clock = bootClock();
 

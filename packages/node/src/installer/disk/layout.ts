@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto";
 import type { DiskLayout } from "@aether/core/internal/metal/objects/objects";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { espName } from "../../agent/boot/esp.ts";
-import type { FoundDisk } from "../../agent/hardware/disks.ts";
-import { espType, type Partition } from "../../agent/hardware/gpt.ts";
+import { espName } from "../../host/boot/esp.ts";
+import type { FoundDisk } from "../../host/hardware/disks.ts";
+import { espType, type Partition } from "../../host/hardware/gpt.ts";
 import { InstallFault } from "../fault.ts";
 
 export const mib = 2 ** 20;

@@ -4,8 +4,8 @@ import { holdsData } from "@aether/core/internal/metal/hardware/facts";
 import { diskIds, findPinned } from "@aether/core/internal/metal/hardware/identity";
 import type { Disk } from "@aether/core/internal/metal/hardware/inventory";
 import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
-import type { Box } from "../../agent/boot/box.ts";
-import { findDisks, type FoundDisk } from "../../agent/hardware/disks.ts";
+import type { Box } from "../../host/boot/box.ts";
+import { findDisks, type FoundDisk } from "../../host/hardware/disks.ts";
 import { InstallFault } from "../fault.ts";
 
 export interface PinnedWipe {

@@ -1,7 +1,7 @@
 /** Writes a GUID partition table with sfdisk(8). */
-import type { Box } from "../../agent/boot/box.ts";
-import type { FoundDisk } from "../../agent/hardware/disks.ts";
-import type { Partition } from "../../agent/hardware/gpt.ts";
+import type { Box } from "../../host/boot/box.ts";
+import type { FoundDisk } from "../../host/hardware/disks.ts";
+import type { Partition } from "../../host/hardware/gpt.ts";
 
 /** Only the table is written, with its backup at the disk's end. The kernel then knows the new partitions. */
 export async function writeTable(box: Box, disk: FoundDisk, partitions: readonly Partition[], uuid: string): Promise<void> {

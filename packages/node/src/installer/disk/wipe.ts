@@ -1,6 +1,6 @@
 /** Clears a disk: its metadata, or every block. */
-import type { FoundDisk } from "../../agent/hardware/disks.ts";
-import { isEsp } from "../../agent/hardware/gpt.ts";
+import type { FoundDisk } from "../../host/hardware/disks.ts";
+import { isEsp } from "../../host/hardware/gpt.ts";
 import { mib, usableEnd } from "./layout.ts";
 import { writeExtent, zeros, type Extent, type Progress } from "./write.ts";
 

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { FakeRoot, has } from "../../agent/hardware/testing/fake-root.ts";
+import { FakeRoot, has } from "../../host/hardware/testing/fake-root.ts";
 
 const namespaces = ["--net", "--mount", "--pid", "--fork", "--kill-child"];
 const canRun = has("busybox", "socat", "ip") && spawnSync("unshare", [...namespaces, "true"]).status === 0;
@@ -26,7 +26,7 @@ ip route show dev eth0
 cat /etc/resolv.conf`;
 
 const installer = `
-import { runProgram } from "${new URL("../../agent/boot/box.ts", import.meta.url).href}";
+import { runProgram } from "${new URL("../../host/boot/box.ts", import.meta.url).href}";
 import { networkKeeper } from "${new URL("./bring-up.ts", import.meta.url).href}";
 import { Neighbours } from "${new URL("./neighbours.ts", import.meta.url).href}";
 const box = { root: process.cwd(), run: runProgram };

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
-import type { Box } from "../../agent/boot/box.ts";
-import { findCards } from "../../agent/hardware/cards.ts";
+import type { Box } from "../../host/boot/box.ts";
+import { findCards } from "../../host/hardware/cards.ts";
 
 export interface ImageNetwork {
   readonly bond?: { readonly mode: string };

@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Lldp, Nic } from "@aether/core/internal/metal/hardware/inventory";
-import type { Box } from "../../agent/boot/box.ts";
-import { findCards } from "../../agent/hardware/cards.ts";
-import { factAt } from "../../agent/hardware/sysfs.ts";
+import type { Box } from "../../host/boot/box.ts";
+import { findCards } from "../../host/hardware/cards.ts";
+import { factAt } from "../../host/hardware/sysfs.ts";
 import { parseLldp } from "./lldp.ts";
 
 /** Switches announce every 30 s by default (IEEE 802.1AB, msgTxInterval). */

@@ -2,7 +2,7 @@ import { Lldp } from "@aether/core/internal/metal/hardware/inventory";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { casesOf } from "../../agent/hardware/testing/fake-root.ts";
+import { casesOf } from "../../host/hardware/testing/fake-root.ts";
 import { addressSteps, linkSteps, type ImageNetwork } from "./bring-up.ts";
 import { parseLldp } from "./lldp.ts";
 import { resolvConf } from "./system-network.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createZstdDecompress } from "node:zlib";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { espFiles, replaceFile } from "../../agent/boot/esp.ts";
+import { espFiles, replaceFile } from "../../host/boot/esp.ts";
 import { fstab, mib, planLayout } from "../disk/layout.ts";
 import { writeExtent } from "../disk/write.ts";
 import { InstallFault } from "../fault.ts";

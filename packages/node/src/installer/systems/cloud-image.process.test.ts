@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type { NetworkPlan } from "@aether/core/internal/metal/objects/addresses";
 import { describe, expect, it } from "vitest";
-import { FakeRoot, has } from "../../agent/hardware/testing/fake-root.ts";
+import { FakeRoot, has } from "../../host/hardware/testing/fake-root.ts";
 import { mib } from "../disk/layout.ts";
 import { InstallFault } from "../fault.ts";
 import { networkdFiles } from "../network/system-network.ts";

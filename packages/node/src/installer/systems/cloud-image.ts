@@ -2,9 +2,9 @@
 import { mkdir, open, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { espName } from "../../agent/boot/esp.ts";
-import { readerOf } from "../../agent/hardware/disk-contents.ts";
-import { espType, isEsp, readGpt, type Gpt } from "../../agent/hardware/gpt.ts";
+import { espName } from "../../host/boot/esp.ts";
+import { readerOf } from "../../host/hardware/disk-contents.ts";
+import { espType, isEsp, readGpt, type Gpt } from "../../host/hardware/gpt.ts";
 import { mib, newPartition, usableEnd } from "../disk/layout.ts";
 import { writeTable } from "../disk/table.ts";
 import { writeExtent, type Extent, type Progress } from "../disk/write.ts";

@@ -1,8 +1,8 @@
 /** What every kind of system gives the installer: docs/internals/installer.md. */
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
-import type { Box } from "../../agent/boot/box.ts";
-import type { FoundDisk } from "../../agent/hardware/disks.ts";
-import type { Partition } from "../../agent/hardware/gpt.ts";
+import type { Box } from "../../host/boot/box.ts";
+import type { FoundDisk } from "../../host/hardware/disks.ts";
+import type { Partition } from "../../host/hardware/gpt.ts";
 import type { Progress } from "../disk/write.ts";
 import type { Identity } from "./identity.ts";
 

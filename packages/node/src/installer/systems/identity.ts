@@ -5,7 +5,7 @@ import { chmod, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { machineFilePath, systemDigest, type AgentCredentials } from "@aether/core/internal/metal/install-protocol/calls";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
-import type { InstalledFile } from "../../agent/boot/esp.ts";
+import type { InstalledFile } from "../../host/boot/esp.ts";
 import { AgentFolder, systemFolder } from "../../agent/folder.ts";
 import { networkdFiles, resolvConf } from "../network/system-network.ts";
 import { makeHostKey, type HostKey } from "./ssh-host-key.ts";

@@ -1,6 +1,6 @@
 /** Reads a qcow2 image: docs/interop/qcow2.rst of QEMU. */
 import { constants, inflateRawSync, zstdDecompressSync } from "node:zlib";
-import type { ReadAt } from "../../agent/hardware/gpt.ts";
+import type { ReadAt } from "../../host/hardware/gpt.ts";
 import { InstallFault } from "../fault.ts";
 
 export interface Qcow2 {

@@ -1,5 +1,5 @@
 /** Strikes the daemons of a local cluster, and brings them back. */
-import { sendSignal } from "@aether/node/internal/agent/runtime/processes";
+import { sendSignal } from "@aether/node/internal/agent/workloads/runtime/processes";
 import type { Daemon, LocalCluster } from "./local-cluster.ts";
 import type { Network } from "./network.ts";
 import type { AgentFault } from "./plan.ts";

@@ -12,11 +12,11 @@ import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/internal/local/p
 import type { InstanceRecord } from "@aether/cloud/internal/local/registry";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { DeadmanProcess } from "@aether/node/internal/agent/deadman/deadman-process";
-import { sendSignal } from "@aether/node/internal/agent/runtime/processes";
-import { namesIn, textIn } from "@aether/node/internal/agent/telemetry/reading";
-import { openHttpClient, type HttpClient } from "@aether/node/internal/client/http-client";
-import { agentNodeOptions, daemonNodeOptions } from "@aether/node/internal/process/node-options";
+import { DeadmanProcess } from "@aether/node/internal/agent/fencing/deadman/deadman-process";
+import { sendSignal } from "@aether/node/internal/agent/workloads/runtime/processes";
+import { namesIn, textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
+import { openHttpClient, type HttpClient } from "@aether/node/internal/cluster/client/http-client";
+import { agentNodeOptions, daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { makeStream } from "../../world/stream.ts";
 import { FeedWatcher } from "../feed-watcher.ts";

@@ -1,9 +1,9 @@
 import type { Epoch } from "@aether/core/internal/kernel/view";
-import { receiveFiles } from "@aether/node/internal/agent/replication/receive";
-import type { Records } from "@aether/node/internal/agent/replication/records";
-import { claimEpoch } from "@aether/node/internal/agent/runtime/disks/epoch-mark";
+import { receiveFiles } from "@aether/node/internal/agent/storage/replication/receive";
+import type { Records } from "@aether/node/internal/agent/storage/replication/records";
+import { claimEpoch } from "@aether/node/internal/agent/storage/drivers/epoch-mark";
 
-export * from "@aether/node/internal/agent/replication/receive";
+export * from "@aether/node/internal/agent/storage/replication/receive";
 
 export async function receiveCopy(records: Records, place: string): Promise<void> {
   const { generation, index } = JSON.parse((await records.read("epoch")).content.toString()) as Epoch;

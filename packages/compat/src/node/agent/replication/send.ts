@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
-import type { Source as Writing } from "@aether/node/internal/agent/replication/mirror";
-import type { Records } from "@aether/node/internal/agent/replication/records";
-import { sendFiles } from "@aether/node/internal/agent/replication/send";
-import { markOf } from "@aether/node/internal/agent/runtime/disks/epoch-mark";
+import type { Source as Writing } from "@aether/node/internal/agent/storage/replication/mirror";
+import type { Records } from "@aether/node/internal/agent/storage/replication/records";
+import { sendFiles } from "@aether/node/internal/agent/storage/replication/send";
+import { markOf } from "@aether/node/internal/agent/storage/drivers/epoch-mark";
 
-export * from "@aether/node/internal/agent/replication/send";
+export * from "@aether/node/internal/agent/storage/replication/send";
 
 export interface Source extends Writing {
   readonly folder: string;

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { AgentFolder } from "@aether/node/internal/agent/folder";
 import type { AgentPorts } from "@aether/node/internal/agent/ports";
-import type { Task } from "@aether/node/internal/agent/runtime/runtime";
-import { reasonOf } from "@aether/node/internal/agent/work/record";
-import type { ReadSecret } from "@aether/node/internal/agent/resources/secrets";
+import type { Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
+import { reasonOf } from "@aether/node/internal/agent/workloads/tasks/record";
+import type { ReadSecret } from "@aether/node/internal/agent/workloads/resources/secrets";
 
 export interface TaskSecrets {
   readonly read: ReadSecret;

@@ -1,0 +1,62 @@
+/** Keeps a node's endpoints for a restart without a member. Nothing waits for the file, so it may lag. */
+import { endpointsFile, type AgentFolder } from "../../folder.ts";
+import type { AgentClock, AgentPorts } from "../../ports.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { Changes, Directory } from "./directory.ts";
+
+interface FilePorts extends Pick<AgentPorts, "log"> {
+  readonly folder: Pick<AgentFolder, "read" | "save">;
+  readonly clock: Pick<AgentClock, "after">;
+}
+
+/** About 10 KB a second at most, however large the cluster is. */
+const pauseMs = { min: 1_000, perEndpoint: 15 };
+
+export class EndpointsFile {
+  readonly #p: FilePorts;
+  readonly #directory: Directory;
+  #saving: Promise<void> = Promise.resolve();
+  #cancelPause: (() => void) | undefined;
+  #isBehind = false;
+  #isClosed = false;
+
+  constructor(ports: FilePorts, directory: Directory) {
+    this.#p = ports;
+    this.#directory = directory;
+  }
+
+  /** A damaged file counts as none. */
+  async load(): Promise<void> {
+    const things = await this.#p.folder.read<Changes["things"]>(endpointsFile).catch(() => null);
+    if (things !== null) this.#directory.take({ whole: true, things, removed: [] });
+  }
+
+  /** The first change is written at once, later ones after a pause. */
+  changed(): void {
+    this.#isBehind = true;
+    if (this.#cancelPause !== undefined || this.#isClosed) return;
+    this.#cancelPause = () => undefined;
+    this.#saving = this.#save().then(() => this.#pause());
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#saving;
+    this.#cancelPause?.();
+    if (this.#isBehind) await this.#save();
+  }
+
+  #pause(): void {
+    this.#cancelPause = this.#p.clock.after(pauseMs.min + pauseMs.perEndpoint * this.#directory.things.size, () => {
+      this.#cancelPause = undefined;
+      if (this.#isBehind) this.changed();
+    });
+  }
+
+  async #save(): Promise<void> {
+    this.#isBehind = false;
+    await this.#p.folder
+      .save(endpointsFile, Object.fromEntries(this.#directory.things))
+      .catch((error: unknown) => this.#p.log.warn("endpoints-not-saved", { why: reasonOf(error) }));
+  }
+}

@@ -1,0 +1,32 @@
+/** Short names of services stand in a task's own /etc/hosts, so they need no port 53 and resolve while the agent is down. */
+import { join } from "node:path";
+import { withResolver } from "../../workloads/runtime/resolver-mounts.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { writeInPlace } from "./mounted-file.ts";
+
+export const etcHosts = "/etc/hosts";
+
+/** The C library would return the node's own lines for such a name too. */
+export function hostsText(nodeHosts: string, hosts: NonNullable<Task["hosts"]>): string {
+  const kept = nodeHosts.split("\n").flatMap((line) => {
+    const [address = "", ...names] = line.replace(/#.*/, "").trim().split(/\s+/);
+    const others = names.filter((name) => !Object.hasOwn(hosts, name.toLowerCase()));
+    return others.length === 0 ? [] : [address, ...others].join(" ");
+  });
+  return [...kept, ...Object.entries(hosts).map(([name, address]) => `${address} ${name}`), ""].join("\n");
+}
+
+/** Returns its path. */
+export function writeHostsFile({ folder, hosts = {} }: Pick<Task, "folder" | "hosts">): string {
+  writeInPlace(join(folder, "hosts"), hostsText(textIn(etcHosts), hosts));
+  return join(folder, "hosts");
+}
+
+/** Why a process of this agent cannot have the file as its /etc/hosts, or null. */
+export function lackOfHostsMount(path: string): Promise<string | null> {
+  const resolver = { address: "", nameservers: [], files: { [etcHosts]: path } };
+  const [program = "", ...words] = withResolver({ resolver }, ["/bin/sh", "-c", `[ "$0" -ef ${etcHosts} ]`, path]);
+  return obstacleOf(runTool(program, words, { timeout: 20_000 }));
+}

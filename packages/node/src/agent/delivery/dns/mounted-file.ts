@@ -1,0 +1,14 @@
+import { closeSync, constants, fchmodSync, ftruncateSync, openSync, writeSync } from "node:fs";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+
+/** For a file that workloads have mounted: they would not see another file of the same name. */
+export function writeInPlace(path: string, text: string): void {
+  if (textIn(path) === text) return;
+  const file = openSync(path, constants.O_WRONLY | constants.O_CREAT);
+  try {
+    fchmodSync(file, 0o644);
+    ftruncateSync(file, writeSync(file, text));
+  } finally {
+    closeSync(file);
+  }
+}

@@ -1,0 +1,222 @@
+/** What a node's tasks get of names: a resolver, and the addresses of the services that they use. */
+import { randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
+import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
+import type { ServiceAddresses } from "../addresses/service-addresses.ts";
+import type { CheckPorts } from "../ingress/instance-checks.ts";
+import { addressesFile } from "../../folder.ts";
+import type { AgentClock, Orders } from "../../ports.ts";
+import { isConfined, tenantIdOf } from "../../workloads/runtime/confinement.ts";
+import type { Launcher } from "../../workloads/runtime/launcher.ts";
+import { filterPorts, unfilteredAmong } from "../../workloads/runtime/port-filter.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
+import { Directory, type Changes } from "./directory.ts";
+import { EndpointsFile } from "./endpoints-file.ts";
+import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
+import { NodeResolver, stampOf, type NodeResolverOptions } from "./node-resolver.ts";
+import { dnsPort } from "./resolv-conf.ts";
+import { filterTenants, isFiltered, isFilterMissing } from "./tenant-filter.ts";
+
+interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
+  readonly clock: AgentClock;
+  readonly launcher: Pick<Launcher, "locate">;
+  readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
+  /** An operator has accepted that tenants are not kept apart here. */
+  readonly allowsUnconfined?: () => boolean;
+}
+
+/** Services that use each other must start in the end. A service without ports never gets an address. */
+const waitMsMax = { instance: 30_000, address: 2_000 };
+/** A lease is renewed when about 10 s are left. */
+const leaseLeftMsMin = 6_000;
+
+export class NodeNames {
+  readonly directory: Directory;
+  readonly #resolver: NodeResolver;
+  readonly #file: EndpointsFile;
+  readonly #o: NodeNamesOptions;
+  readonly #waitingSince = new Map<string, number>();
+  #addresses: Promise<ServiceAddresses> | undefined;
+  #canMountHosts: Promise<boolean> | undefined;
+  #hostsStamp = "";
+  #filterFault: string | null = null;
+  /** Of the agent's lease. It shows whether a leader hears the node. */
+  #leaseUntil = 0;
+  /** A cluster below level 6 sends none. The name `db` would lead nowhere, and hide a host of that name. */
+  #hasAddresses = false;
+
+  constructor(o: NodeNamesOptions) {
+    this.directory = new Directory((id) => o.supervisor().recordOf(id)?.report);
+    this.#resolver = new NodeResolver({ ...o, zone: this.directory.zone });
+    this.#file = new EndpointsFile(o, this.directory);
+    this.#o = o;
+  }
+
+  /** Listens for the tasks that an earlier agent has started. */
+  async open(): Promise<void> {
+    await this.#file.load();
+    if (existsSync(join(this.#o.folder.path, addressesFile))) await this.#openAddresses();
+    await this.#resume();
+  }
+
+  obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
+    [this.#leaseUntil, this.#hasAddresses] = [leaseUntil, (view.level ?? 0) >= 6];
+  }
+
+  take(changes: Changes): void {
+    this.directory.take(changes);
+    this.#file.changed();
+  }
+
+  /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */
+  async check(): Promise<void> {
+    const [isStale, stamp] = [this.#resolver.isStale(), stampOf(etcHosts)];
+    const mounting =
+      stamp === this.#hostsStamp ? [] : this.#o.supervisor().tasks.filter(({ resolver }) => resolver?.files[etcHosts]);
+    this.#hostsStamp = stamp;
+    for (const task of mounting) writeHostsFile(task);
+    if (isStale || mounting.length > 0) await this.#resume();
+    await this.#checkFilters();
+    await (await this.#addresses)?.check();
+  }
+
+  async close(): Promise<void> {
+    await this.#resolver.close();
+    await this.#file.close();
+    await (await this.#addresses)?.close();
+  }
+
+  /** A service without a healthy instance for which the task's start should wait. */
+  awaitedBy({ id, workload, tenant, template }: Task): string | undefined {
+    const { directory } = this;
+    const absent = template.uses?.find(
+      (service) =>
+        ![workload, serviceOfWorkload(workload)].includes(service) && directory.instancesOf(service, tenant).length === 0,
+    );
+    const awaited =
+      absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);
+    if (awaited === undefined) return undefined;
+    const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
+    this.#waitingSince.set(id, since);
+    return this.#o.clock.now() - since < waitMsMax[absent === undefined && !template.references ? "address" : "instance"]
+      ? awaited
+      : undefined;
+  }
+
+  /** Before each start. */
+  async attach(task: Task): Promise<Task> {
+    const attached = { ...(await this.#attach(task)), ...(await engineGroupOf(task)) };
+    // A fault stops nothing: it is the next check's to report.
+    if (isFiltered(attached)) await this.#filter([attached]);
+    return attached;
+  }
+
+  async #filter(starting: readonly Task[]): Promise<string | null> {
+    return filterTenants([...this.#o.supervisor().tasks, ...starting], this.#o.dnsPort ?? dnsPort);
+  }
+
+  /** Makes again what a firewall's reload has flushed. */
+  async #checkFilters(): Promise<void> {
+    const { supervisor, launcher, log, allowsUnconfined } = this.#o;
+    const tasks = supervisor().tasks.filter(isFiltered);
+    let why = tasks.length > 0 && (await isFilterMissing(tasks)) ? await this.#filter([]) : null;
+    for (const task of why === null ? await unfilteredAmong(tasks.filter(isConfined)) : []) {
+      const { pid, cgroups } = launcher.locate(task);
+      const fault = pid === undefined ? null : await filterPorts(task, cgroups);
+      why ??= fault;
+    }
+    if (allowsUnconfined?.() === true) why = null;
+    if (why === this.#filterFault) return;
+    this.#filterFault = why;
+    if (why === null) log.info("tenants-filtered", {});
+    else log.warn("tenants-not-filtered", { why, next: "install nftables, or tenants can reach others' resolvers and ports" });
+  }
+
+  async #attach({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
+    this.release(task.id);
+    const [resolver, { uses = [] }] = [await this.#resolver.attach(task), task.template];
+    if (uses.length === 0) return { ...task, ...(resolver && { resolver }) };
+    const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(task) : {};
+    const variables = uses.flatMap((service) =>
+      Object.entries({
+        ...serviceVariables(service, this.directory.instancesOf(service, task.tenant), randomInt(2 ** 30)),
+        ...addressVariables(service, serviceAddresses[service]),
+      }),
+    );
+    const attached = {
+      ...task,
+      ...(resolver && { resolver }),
+      serviceAddresses,
+      serviceVariables: Object.fromEntries(variables),
+    };
+    // A service of that name must not take the loopback's.
+    const { localhost: _localhost, ...names } = hosts;
+    return task.template.dns === false || Object.keys(names).length === 0
+      ? attached
+      : this.#withHosts({ ...attached, hosts: names });
+  }
+
+  /** Before a stop that was ordered. `isOver` ends the wait. */
+  async drain(task: Task, isOver: () => boolean): Promise<void> {
+    const rows = () =>
+      [task.workload, serviceOfWorkload(task.workload)].flatMap((name) => this.directory.addressOf(name, task.tenant) ?? []);
+    if (rows().length === 0) return;
+    const { drain } = await import("../addresses/drain.ts");
+    await drain(task, { rows, directory: this.directory, cgroups: this.#o.launcher.locate(task).cgroups, isOver });
+  }
+
+  /** What this node's tasks have got from a service's releases. */
+  async traffic(question: unknown): Promise<readonly SideReading[]> {
+    return (await this.#addresses)?.traffic((question as { readonly relayed: string }).relayed) ?? [];
+  }
+
+  release(id: string): void {
+    this.#waitingSince.delete(id);
+  }
+
+  #openAddresses(): Promise<ServiceAddresses> {
+    const open = async (): Promise<ServiceAddresses> => {
+      const { ServiceAddresses } = await import("../addresses/service-addresses.ts");
+      const addresses = new ServiceAddresses({
+        ...this.#o,
+        directory: this.directory,
+        tasks: () => this.#o.supervisor().tasks,
+        isCutOff: () => this.#leaseUntil - this.#o.clock.now() < leaseLeftMsMin,
+      });
+      await addresses.open();
+      this.directory.onChange = () => addresses.changed();
+      return addresses;
+    };
+    return (this.#addresses ??= open());
+  }
+
+  /** The runtimes of containers and machines write the names themselves. */
+  async #withHosts(task: Task): Promise<Task> {
+    const { resolver } = task;
+    if (task.template.kind !== "process" || resolver === undefined) return task;
+    const path = writeHostsFile(task);
+    this.#canMountHosts ??= lackOfHostsMount(path).then((why) => {
+      if (why !== null) this.#o.log.warn("service-name-not-given", { why, next: "write ${services:NAME} in place of NAME:PORT" });
+      return why === null;
+    });
+    return (await this.#canMountHosts)
+      ? { ...task, resolver: { ...resolver, files: { ...resolver.files, [etcHosts]: path } } }
+      : task;
+  }
+
+  #resume(): Promise<void> {
+    return this.#resolver.resume(this.#o.supervisor().tasks, (task) => this.#o.launcher.locate(task).pid);
+  }
+}
+
+/** QEMU stays root for its disks and taps. Only its group tells whose connections it makes. */
+async function engineGroupOf({ tenant, template }: Task): Promise<Pick<Task, "engineGid">> {
+  if (tenant === null || template.vm?.engine !== "qemu" || process.getuid?.() !== 0) return {};
+  if (process.env["AETHER_VM_NETWORK"] === "isolated") return {};
+  return (await obstacleOf(runTool("setpriv", ["--version"]))) === null ? { engineGid: tenantIdOf(tenant) } : {};
+}

@@ -1,0 +1,59 @@
+/** What a node's resolver must not take from workloads. It listens on loopback, and forwards nothing. */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, it } from "vitest";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { agentFolder } from "../../../cluster/configuration/agent-folder.ts";
+import { withResolver } from "../../workloads/runtime/resolver-mounts.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import { NodeResolver, type NodeResolverOptions } from "./node-resolver.ts";
+import { Zone } from "./zone.ts";
+
+const canMount = process.getuid?.() === 0 && spawnSync("unshare", ["--mount", "true"]).status === 0;
+const taskOf = (template: Partial<Template> = {}) => ({ tenant: null, template: specOf({}, template).template }) as Task;
+const ends: (() => unknown)[] = [];
+afterEach(() => Promise.all(ends.splice(0).map((end) => end())));
+
+function newResolver(more: Partial<NodeResolverOptions> = {}): NodeResolver {
+  const [path, log] = [mkdtempSync(join(tmpdir(), "aether-names-")), { info: () => undefined, warn: () => undefined }];
+  const upstreams = [{ host: "127.0.0.9", port: 53 }];
+  const resolver = new NodeResolver({
+    folder: agentFolder(path),
+    key: path,
+    log,
+    upstreams,
+    zone: () => new Zone(new Map()),
+    ...more,
+  });
+  ends.push(() => resolver.close().then(() => rmSync(path, { recursive: true })));
+  return resolver;
+}
+
+it.skipIf(!canMount)("a process starts though its resolv.conf cannot be mounted", () => {
+  const resolver = { address: "", nameservers: [], files: { "/etc/resolv.conf": "/nowhere/resolv.conf" } };
+  const [program = "", ...words] = withResolver({ resolver }, ["echo", "started"]);
+  expect(spawnSync(program, words, { encoding: "utf8" }).stdout).toBe("started\n");
+});
+
+it("leaves port 53 to a workload that has it, also before that starts again", async () => {
+  const server = taskOf({ ports: [{ name: "dns", protocol: "udp", host: 53 }] });
+  const aside = { address: expect.stringMatching(/:10053$/) as string, nameservers: [], files: {} };
+  expect(await newResolver().attach(server)).toEqual(aside);
+  const rebooted = newResolver();
+  await rebooted.resume([server], () => undefined);
+  expect(await rebooted.attach(taskOf())).toEqual(aside);
+  expect(await newResolver({ dnsPort: 10_053 }).attach(taskOf())).toEqual(aside);
+});
+
+it.skipIf(!canMount)("points QEMU, which asks one server, to the node's while the agent is stopped", async () => {
+  const resolver = newResolver();
+  const [machine, program] = [await resolver.attach(taskOf({ kind: "vm" })), await resolver.attach(taskOf())];
+  const firsts = () => [machine, program].map((own) => readFileSync(own!.files["/etc/resolv.conf"]!, "utf8").split(/\s/)[1]);
+  const agent = machine?.nameservers[0];
+  expect(firsts()).toEqual([agent, agent]);
+  await resolver.close();
+  expect(firsts()).toEqual(["127.0.0.9", agent]);
+});

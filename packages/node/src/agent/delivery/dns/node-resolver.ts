@@ -1,0 +1,235 @@
+/** Where a node's resolver listens, and who asks there: docs/internals/names.md. */
+import { createHmac } from "node:crypto";
+import { mkdirSync, statSync } from "node:fs";
+import { BlockList, isIPv4 } from "node:net";
+import { join } from "node:path";
+import { addressText, isLoopback, type HostPort } from "@aether/core/internal/kernel/address";
+import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
+import type { AgentFolder } from "../../folder.ts";
+import type { AgentPorts } from "../../ports.ts";
+import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
+import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import { Forwarder } from "./forwarder.ts";
+import { listen, type Listener, type Resolver } from "./listener.ts";
+import { writeInPlace } from "./mounted-file.ts";
+import { dnsPort, nameserversIn, nameserversOf, nsswitchOf, resolvConfOf, serversBeyondLoopback } from "./resolv-conf.ts";
+import type { Zone } from "./zone.ts";
+
+export interface NodeResolverOptions {
+  readonly folder: AgentFolder;
+  /** The agent's private key. The addresses come from it, so they outlast a restart. */
+  readonly key: string;
+  readonly log: AgentPorts["log"];
+  /** Undefined: those of the node's resolv.conf. */
+  readonly upstreams?: readonly HostPort[] | undefined;
+  /** Default: 53. */
+  readonly dnsPort?: number | undefined;
+  readonly zone: () => Zone;
+}
+
+const [resolvConf, nsswitchConf] = ["/etc/resolv.conf", "/etc/nsswitch.conf"];
+/** Where systemd-resolved and NetworkManager name the servers behind their stubs. */
+const behindStubs = ["/run/systemd/resolve/resolv.conf", "/run/NetworkManager/no-stub-resolv.conf"];
+const withoutPort = `workloads keep the node's resolv.conf; the resolver is on port ${unprivilegedDnsPort}`;
+const subnetsFile = "container-subnets.json";
+
+export class NodeResolver {
+  readonly #o: NodeResolverOptions;
+  readonly #forwarder = new Forwarder(() => this.#upstreams);
+  /** By address. */
+  readonly #listeners = new Map<string, Promise<Listener>>();
+  /** The tenant of each container network, by its subnet. */
+  #subnets: ReadonlyMap<string, { readonly tenant: string | null; readonly range: BlockList }> = new Map();
+  #subnetsSaved: Promise<unknown> | undefined;
+  #nodeConf = { text: "", stamp: "" };
+  #upstreams: readonly HostPort[] = [];
+  #port: number;
+  /** The files that QEMU reads. */
+  readonly #machineFiles = new Set<string>();
+  #canMount: Promise<boolean> | undefined;
+  #lastFault = "";
+  #hasFailed = false;
+
+  constructor(options: NodeResolverOptions) {
+    this.#o = options;
+    this.#port = options.dnsPort ?? dnsPort;
+    this.#readNodeConf();
+  }
+
+  /** Listens for the task, and says how it gets there. Undefined: it keeps the node's resolvers. Never rejects. */
+  async attach(task: Task): Promise<TaskResolver | undefined> {
+    this.#leavePortTo([task]);
+    try {
+      if (task.template.dns === false) return undefined;
+      if (task.template.kind !== "container") return await this.#onLoopback(task);
+      if (process.getuid?.() !== 0) return undefined;
+      const { subnetsOf } = await import("../../workloads/runtime/container/networks.ts");
+      await this.#admit(task.tenant, await subnetsOf(task.tenant));
+      return await this.#forContainers();
+    } catch (error) {
+      return this.#warn(error);
+    }
+  }
+
+  /** Listens for tasks that an earlier agent has started. `pidOf`: a task's process, while it runs. */
+  async resume(tasks: readonly Task[], pidOf: (task: Task) => number | undefined): Promise<void> {
+    this.#hasFailed = false;
+    this.#leavePortTo(tasks);
+    const attached = tasks.filter(({ resolver }) => resolver !== undefined);
+    const onHost = attached.filter(({ template }) => template.kind !== "container");
+    const warn = (error: unknown): undefined => this.#warn(error);
+    for (const task of new Map(onHost.map((one) => [fileNameOf(one), one])).values()) await this.#onLoopback(task).catch(warn);
+    if (onHost.length < attached.length)
+      await this.#admit(null, [])
+        .then(() => this.#forContainers())
+        .catch(warn);
+    for (const task of onHost) await remount(task, pidOf(task)).catch(warn);
+  }
+
+  /** Whether {@link resume} is due: the node's resolv.conf has changed, or something has failed. */
+  isStale(): boolean {
+    return this.#readNodeConf() || this.#hasFailed;
+  }
+
+  /** QEMU asks only the first server in its file, so that becomes the node's until the next agent listens. */
+  async close(): Promise<void> {
+    const servers = this.#upstreams.flatMap(({ host, port }) => (port === dnsPort ? host : []));
+    try {
+      if (servers.length > 0)
+        for (const name of this.#machineFiles) this.#write(name, resolvConfOf(this.#nodeConf.text, servers));
+    } catch (error) {
+      this.#warn(error);
+    }
+    for (const listening of this.#listeners.values()) (await listening.catch(() => undefined))?.close();
+  }
+
+  /** A workload could not listen on port 53 of all addresses beside the agent. */
+  #leavePortTo(tasks: readonly Task[]): void {
+    if (this.#port !== dnsPort || !tasks.some(({ template }) => template.ports.some(({ host }) => host === dnsPort))) return;
+    this.#port = unprivilegedDnsPort;
+    this.#o.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
+  }
+
+  async #onLoopback(task: Task): Promise<TaskResolver> {
+    const { tenant } = task;
+    const [a, b, c] = this.#octets(`tenant ${tenant ?? ""}`);
+    const tenantAt = (source: string) => (isLoopback(source) ? tenant : undefined);
+    const listener = await this.#listen(`127.${a}.${b}.${c}`, tenantAt);
+    if (listener.port !== dnsPort) return { address: addressText(listener), nameservers: [], files: {} };
+    const nameservers = nameserversOf(listener.host, this.#upstreams);
+    const nsswitch = nsswitchOf(textIn(nsswitchConf));
+    if (task.template.kind === "vm") this.#machineFiles.add(fileNameOf(task));
+    const files = {
+      [resolvConf]: this.#write(fileNameOf(task), resolvConfOf(this.#nodeConf.text, nameservers)),
+      ...(nsswitch !== null && { [nsswitchConf]: this.#write("nsswitch.conf", nsswitch) }),
+    };
+    this.#canMount ??= obstacleOf(
+      runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", strictMountLines(files).join("\n")]),
+    ).then((why) => {
+      if (why !== null) this.#o.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
+      return why === null;
+    });
+    return { address: addressText(listener), nameservers, files: (await this.#canMount) ? files : {} };
+  }
+
+  /** Containers reach a link-local address of the node through their gateway. Clouds have theirs in 169.254.169.0/24 and above. */
+  async #forContainers(): Promise<TaskResolver> {
+    const [a, b] = this.#octets("containers");
+    const host = `169.254.${32 + (a % 128)}.${b}`;
+    if (!this.#listeners.has(host))
+      await runTool("ip", ["address", "add", `${host}/32`, "dev", "lo", "scope", "host"]).catch(
+        tolerate(/File exists|already assigned/),
+      );
+    const listener = await this.#listen(
+      host,
+      (source) => [...this.#subnets.values()].find(({ range }) => range.check(source))?.tenant,
+    );
+    const reachable = serversBeyondLoopback(this.#upstreams, () =>
+      this.#o.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
+    );
+    return {
+      address: addressText(listener),
+      nameservers: listener.port === dnsPort ? nameserversOf(host, reachable) : [],
+      files: {},
+    };
+  }
+
+  /** Stores whose containers have these subnets, one change after the other. */
+  async #admit(tenant: string | null, subnets: readonly string[]): Promise<void> {
+    const { folder } = this.#o;
+    const admit = async (): Promise<void> => {
+      if (this.#subnets.size > 0 && subnets.every((subnet) => this.#subnets.get(subnet)?.tenant === tenant)) return;
+      const stored = await folder.read<Record<string, string | null>>(subnetsFile).catch(() => null);
+      const owners = { ...stored, ...Object.fromEntries(subnets.map((subnet) => [subnet, tenant])) };
+      await folder.save(subnetsFile, owners);
+      this.#subnets = new Map(
+        Object.entries(owners).map(([subnet, owner]) => [subnet, { tenant: owner, range: rangeOf(subnet) }]),
+      );
+    };
+    await (this.#subnetsSaved = Promise.allSettled([this.#subnetsSaved]).then(admit));
+  }
+
+  #listen(host: string, tenantAt: Resolver["tenantAt"]): Promise<Listener> {
+    const open = async (): Promise<Listener> => {
+      const resolver = { zone: this.#o.zone, forwarder: this.#forwarder, tenantAt };
+      const listener = await listen(host, this.#port, resolver).catch((error: unknown) => {
+        if (process.getuid?.() === 0) this.#o.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
+        return listen(host, unprivilegedDnsPort, resolver);
+      });
+      this.#o.log.info("resolver-listening", { address: addressText(listener) });
+      return listener;
+    };
+    const listening = this.#listeners.get(host) ?? open();
+    this.#listeners.set(host, listening);
+    listening.catch(() => this.#listeners.delete(host));
+    return listening;
+  }
+
+  #octets(purpose: string): readonly [number, number, number] {
+    const digest = createHmac("sha256", this.#o.key).update(`aether/resolver/${purpose}`).digest();
+    const octet = (at: number): number => 1 + (digest.readUInt16BE(2 * at) % 254);
+    return [octet(0), octet(1), octet(2)];
+  }
+
+  #write(name: string, text: string): string {
+    const path = join(this.#o.folder.path, "names", name);
+    mkdirSync(join(this.#o.folder.path, "names"), { recursive: true });
+    writeInPlace(path, text);
+    return path;
+  }
+
+  /** Returns whether it has changed. */
+  #readNodeConf(): boolean {
+    const stamp = stampOf(resolvConf);
+    if (stamp === this.#nodeConf.stamp) return false;
+    this.#nodeConf = { stamp, text: textIn(resolvConf) };
+    this.#upstreams = (this.#o.upstreams ?? nameserversIn(this.#nodeConf.text)).filter(({ host }) => !this.#listeners.has(host));
+    return true;
+  }
+
+  #warn(error: unknown): undefined {
+    if (reasonOf(error) !== this.#lastFault) this.#o.log.warn("resolver-failed", { why: reasonOf(error) });
+    [this.#lastFault, this.#hasFailed] = [reasonOf(error), true];
+    return undefined;
+  }
+}
+
+const fileNameOf = ({ tenant, template }: Task): string => `${template.kind === "vm" ? "qemu" : "resolv"}.${tenant ?? ""}.conf`;
+
+export function stampOf(path: string): string {
+  try {
+    const { ino, size, mtimeMs } = statSync(path);
+    return `${ino} ${size} ${mtimeMs}`;
+  } catch {
+    return "missing";
+  }
+}
+
+function rangeOf(subnet: string): BlockList {
+  const [range, [address = "", bits]] = [new BlockList(), subnet.split("/")];
+  if (isIPv4(address)) range.addSubnet(address, Number(bits));
+  return range;
+}

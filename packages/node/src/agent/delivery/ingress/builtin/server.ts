@@ -1,0 +1,173 @@
+/** The process of the built-in proxy. It runs in the proxy's folder, and does what its control socket is told. */
+import { once } from "node:events";
+import {
+  createServer as createHttpServer,
+  type IncomingMessage,
+  type Server as HttpServer,
+  type ServerResponse,
+} from "node:http";
+import { createServer as createHttpsServer } from "node:https";
+import { createServer, type Server, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { createSecureContext, type SecureContext } from "node:tls";
+import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
+import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
+import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
+import { reasonOf } from "../../../workloads/tasks/record.ts";
+import { listenFault } from "../free-port.ts";
+import { limitAnswers } from "../own-paths.ts";
+import { normalPem } from "../pem.ts";
+import type { ProxyTable } from "../ports.ts";
+import { controlSocket, type Order } from "./client.ts";
+import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, forwardUpgrade, hasBody } from "./forward.ts";
+import { noHttp2, Router } from "./router.ts";
+
+const connectionsMax = 50_000;
+const httpOptions = {
+  // So often Node looks for headers that are late.
+  connectionsCheckingInterval: 500,
+  requestTimeout: 0,
+  noDelay: true,
+  // Any other offer is ignored (RFC 9110, 7.8). A tunnel of HTTP/2 would carry requests past the routes.
+  shouldUpgradeCallback: (request: IncomingMessage) => !hasBody(request) && !/\bh2c\b/i.test(request.headers.upgrade ?? ""),
+};
+
+/** Resolves when it was told to finish, and its last connection has ended. */
+export async function serveBuiltinProxy(): Promise<void> {
+  const proxy = new BuiltinServer();
+  const control = createServer({ allowHalfOpen: true }, (socket) => {
+    socket.on("error", () => undefined);
+    // Reading to the end would otherwise destroy the socket before the answer.
+    void text(socket.iterator({ destroyOnReturn: false }))
+      .then(async (line) => ({ result: await proxy.obey(JSON.parse(line) as Order) }))
+      .catch((error: unknown) => ({ fault: reasonOf(error) }))
+      .then((reply) => socket.end(JSON.stringify(reply)));
+  });
+  control.listen(controlSocket);
+  await proxy.finished.promise;
+}
+
+class BuiltinServer {
+  readonly finished = Promise.withResolvers<unknown>();
+  readonly #router = new Router();
+  /** By port. */
+  readonly #listeners = new Map<number, Server>();
+  readonly #contexts = new Map<string, { readonly pem: string; readonly context: SecureContext }>();
+  readonly #web = new Set<HttpServer>();
+  #limits: Limits = defaultLimits;
+
+  obey(order: Order): unknown {
+    if (order.t === "level") return 6;
+    if (order.t === "apply") return this.#apply(order.table);
+    if (order.t === "draining") return this.#router.draining();
+    if (order.t === "cut") return this.#router.cut(order.cut);
+    if (order.t === "traffic") return this.#router.traffic(order.routings);
+    if (order.t !== "finish") throw new Error("this proxy does not know the order");
+    this.finished.resolve(Promise.all([...this.#listeners.values()].map((server) => once(server.close(), "close"))));
+    return null;
+  }
+
+  async #apply(table: ProxyTable): Promise<readonly string[]> {
+    const { address, httpPort, httpsPort } = table.settings;
+    this.#router.apply(table);
+    this.#limits = limitsOf(table.settings);
+    for (const server of this.#web) this.#limit(server);
+    const faults = this.#takeCertificates(table.certificates);
+    for (const [id, routing] of Object.entries(table.routings))
+      if (usesHttp2(routing)) faults.push(`${id}: ${noHttp2}; install HAProxy`);
+    const wanted = [httpPort, httpsPort, ...this.#router.ports];
+    for (const [port, server] of this.#listeners) if (!wanted.includes(port) && this.#listeners.delete(port)) server.close();
+    for (const port of wanted.filter((one) => !this.#listeners.has(one))) {
+      const isWeb = port === httpPort || port === httpsPort;
+      const server = isWeb ? this.#webServer(port === httpsPort) : this.#tcpServer(port);
+      server.maxConnections = connectionsMax;
+      try {
+        await once(server.listen({ host: address, port, backlog: 4_096 }), "listening");
+        // A failure to accept, as at the limit of open files, costs that connection only.
+        this.#listeners.set(
+          port,
+          server.on("error", () => undefined),
+        );
+      } catch (error) {
+        if (isWeb) throw new Error(listenFault(address, port, error as Error), { cause: error });
+        faults.push(listenFault(address, port, error as Error));
+      }
+    }
+    return faults;
+  }
+
+  #takeCertificates(certificates: ProxyTable["certificates"]): string[] {
+    for (const host of this.#contexts.keys()) if (!Object.hasOwn(certificates, host)) this.#contexts.delete(host);
+    return Object.entries(certificates).flatMap(([host, pem]) => {
+      if (pem === null || this.#contexts.get(host)?.pem === pem) return [];
+      try {
+        const parsed = normalPem(pem);
+        if ("fault" in parsed) throw new Error(parsed.fault);
+        this.#contexts.set(host, { pem, context: createSecureContext({ cert: parsed.chain, key: parsed.key }) });
+        return [];
+      } catch (error) {
+        return [`the certificate of ${host}: ${reasonOf(error)}`];
+      }
+    });
+  }
+
+  #contextOf = (name: string): SecureContext | undefined =>
+    (this.#contexts.get(name) ?? this.#contexts.get(wildcardOver(name)))?.context;
+
+  /** For the connections that come from now on. */
+  #limit(server: HttpServer): void {
+    const { headerBytes, headerMs, keepAliveMs, silenceMs, queueMs } = this.#limits;
+    Object.assign(server, { maxHeaderSize: headerBytes, headersTimeout: headerMs, keepAliveTimeout: keepAliveMs });
+    server.setTimeout(silenceMs + queueMs);
+  }
+
+  /** Node's own answers have no text. */
+  #refuse({ code }: NodeJS.ErrnoException, client: Socket, isAnswering: boolean): void {
+    const { largeRequest, lateRequest, badRequest } = limitAnswers(this.#limits);
+    const [status, words] =
+      code === "HPE_HEADER_OVERFLOW"
+        ? [431, largeRequest]
+        : code === "ERR_HTTP_REQUEST_TIMEOUT"
+          ? [408, lateRequest]
+          : [400, badRequest];
+    if (client.writable && !isAnswering) answerRaw(client, { status, text: `${words}\n` });
+    else if (!client.writableEnded) client.destroy();
+  }
+
+  #webServer(isSecure: boolean): HttpServer {
+    const server = isSecure
+      ? createHttpsServer({
+          ...httpOptions,
+          SNICallback: (name, use) => use(null, this.#contextOf(name.toLowerCase())),
+        })
+      : createHttpServer(httpOptions);
+    this.#web.add(server);
+    this.#limit(server);
+    const answers = new WeakMap<object, ServerResponse>();
+    const serve = (request: IncomingMessage, response: ServerResponse): void => {
+      const found = this.#router.ofRequest(request);
+      answers.set(request.socket, response);
+      if ("pool" in found) forwardRequest(request, response, found);
+      else answer(response, found);
+    };
+    server.on("request", serve).on("checkContinue", serve);
+    server.on("clientError", (error, client) =>
+      this.#refuse(error, client as Socket, answers.get(client)?.writableFinished === false),
+    );
+    return server.on("upgrade", (request: IncomingMessage, client: Socket, head: Buffer) => {
+      const found = this.#router.ofRequest(request);
+      client.on("error", () => undefined);
+      if ("pool" in found) forwardUpgrade(request, client, head, found);
+      else answerRaw(client, found);
+    });
+  }
+
+  #tcpServer(port: number): Server {
+    return createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+      const found = this.#router.ofConnection(port, clientAddress(client));
+      client.on("error", () => undefined);
+      if (found === undefined) client.destroy();
+      else forwardConnection(client, found);
+    });
+  }
+}

@@ -1,0 +1,112 @@
+/** Fetches the certificates that a view names, beside the routings: a change of those never waits for a secret. */
+import { isDeepStrictEqual } from "node:util";
+import type { CertificateView } from "@aether/core/internal/delivery/certificate/view";
+import type { View } from "../../ports.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { EntrancePorts, ProxyTable } from "./ports.ts";
+import { thingsOf } from "./things.ts";
+
+interface Held {
+  /** Of the secret that `pem` came from. */
+  version: string;
+  path: string;
+  pem: string | null;
+  fault: string | null;
+  /** Infinity while it is being fetched. */
+  nextAt: number;
+}
+
+type CachePorts = Pick<EntrancePorts, "clock" | "readSecret" | "certificateCopy"> & Partial<Pick<EntrancePorts, "log">>;
+
+const retryMs = 2_000;
+const fetchesMax = 4;
+
+export class CertificateCache {
+  /** Resolves when `of` has those that an earlier agent had. */
+  readonly loaded: Promise<void>;
+  readonly #p: CachePorts;
+  readonly #onFetched: () => void;
+  readonly #held = new Map<string, Held>();
+  #fetches = 0;
+  /** PEM by "host path", as it is on disk or on its way there. */
+  #copy: ReadonlyMap<string, string> = new Map();
+  #saving: Promise<void>;
+
+  constructor(p: CachePorts, onFetched: () => void) {
+    this.#p = p;
+    this.#onFetched = onFetched;
+    this.loaded = this.#saving = this.#load();
+  }
+
+  get faults(): readonly string[] {
+    return [...this.#held].flatMap(([host, { fault }]) => (fault === null ? [] : [`the certificate of ${host}: ${fault}`]));
+  }
+
+  /** What is there now. It begins to fetch the rest. */
+  of(view: View): Pick<ProxyTable, "certificates" | "challenges"> {
+    const wanted = thingsOf<CertificateView>(view, "certificate");
+    for (const host of this.#held.keys()) if (wanted[host]?.secret == null) this.#held.delete(host);
+    for (const [host, { secret }] of Object.entries(wanted)) {
+      if (secret === null) continue;
+      const held = this.#held.get(host) ?? {
+        // It is fetched all the same: the copy may be old.
+        version: "",
+        path: secret.path,
+        pem: this.#copy.get(`${host} ${secret.path}`) ?? null,
+        fault: null,
+        nextAt: 0,
+      };
+      this.#held.set(host, held);
+      const version = `${secret.revision} ${secret.path}`;
+      if (held.version !== version && held.nextAt <= this.#p.clock.now() && this.#fetches < fetchesMax)
+        void this.#fetch(held, secret.path, version);
+    }
+    // One write for all that are fetched in a row.
+    if (this.#fetches === 0) this.#save();
+    return {
+      certificates: Object.fromEntries([...this.#held].map(([host, { pem }]) => [host, pem])),
+      challenges: Object.fromEntries(
+        Object.values(wanted).flatMap(({ challenge }) => (challenge ? [[challenge.token, challenge.answer]] : [])),
+      ),
+    };
+  }
+
+  /** No key stays on a node that is no entrance. */
+  forget(): Promise<void> {
+    this.#held.clear();
+    this.#save();
+    return this.#saving;
+  }
+
+  /** No write outlasts this. */
+  close = (): Promise<void> => this.#saving;
+
+  async #load(): Promise<void> {
+    try {
+      this.#copy = (await this.#p.certificateCopy?.load()) ?? this.#copy;
+    } catch (error) {
+      this.#p.log?.warn("certificates-not-loaded", { why: reasonOf(error) });
+    }
+  }
+
+  #save(): void {
+    const copy = new Map([...this.#held].flatMap(([host, { path, pem }]) => (pem === null ? [] : [[`${host} ${path}`, pem]])));
+    if (isDeepStrictEqual(copy, this.#copy)) return;
+    this.#copy = copy;
+    this.#saving = this.#saving
+      .then(() => this.#p.certificateCopy?.save(copy))
+      .catch((error: unknown) => this.#p.log?.warn("certificates-not-saved", { why: reasonOf(error) }));
+  }
+
+  async #fetch(held: Held, path: string, version: string): Promise<void> {
+    held.nextAt = Infinity;
+    this.#fetches++;
+    try {
+      Object.assign(held, { pem: await this.#p.readSecret(path), version, path, fault: null, nextAt: 0 });
+    } catch (error) {
+      Object.assign(held, { fault: reasonOf(error), nextAt: this.#p.clock.now() + retryMs });
+    }
+    this.#fetches--;
+    this.#onFetched();
+  }
+}

@@ -1,0 +1,208 @@
+/** Makes the node's proxy follow its view, and says what it has done. The rules are in docs/internals/routing.md. */
+import { isDeepStrictEqual } from "node:util";
+import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";
+import { defaultDrain, drainingMax } from "@aether/core/internal/delivery/routing/plan";
+import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { Orders, View, Work } from "../../ports.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import { CertificateCache } from "./certificate-cache.ts";
+import { InstanceChecks } from "./instance-checks.ts";
+import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
+import { thingsOf } from "./things.ts";
+
+/** Between two looks at the proxy: just after an instance has begun to drain, and otherwise. */
+const lookMs = { draining: 50, resting: 500 };
+const eagerMs = 3_000;
+const retryMs = { first: 250, max: 5_000 };
+const stopGraceMs = 5_000;
+
+export class Entrance implements Work {
+  readonly #p: EntrancePorts;
+  readonly #certificates: CertificateCache;
+  readonly #checks: InstanceChecks;
+  #orders: Orders | null = null;
+  /** What the running proxy has, and when to give it again because a part has failed. */
+  #applied: { readonly table: ProxyTable; readonly faults: readonly string[]; readonly againAt: number } | null = null;
+  /** Since when an instance drains, by "routing instance". */
+  #drainingSince = new Map<string, number>();
+  /** Each state holds for the thing as it was when the state was made. */
+  #states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
+  #failure: { readonly why: string; readonly count: number; readonly retryAt: number } | null = null;
+  #host = "";
+  #pass: Promise<void> | null = null;
+  #isDue = false;
+  #cancelLook = (): void => undefined;
+  #isClosed = false;
+
+  constructor(p: EntrancePorts) {
+    this.#p = p;
+    this.#certificates = new CertificateCache(p, () => this.#wake());
+    this.#checks = new InstanceChecks(p);
+  }
+
+  obey(orders: Orders): void {
+    this.#orders = orders;
+    this.#wake();
+  }
+
+  observe(): ReturnType<Work["observe"]> {
+    const things = this.#orders?.view.things ?? {};
+    const current = [...this.#states].filter(([thing, { of }]) => isDeepStrictEqual(of, things[thing]));
+    return {
+      running: this.#p.proxy.running() === null ? [] : [`entrance/${this.#p.node}`],
+      states: Object.fromEntries(current.map(([thing, { state }]) => [thing, state])),
+    };
+  }
+
+  async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
+    return this.#p.proxy.running() === null ? [] : this.#p.proxy.traffic(routings);
+  }
+
+  answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);
+
+  /** The proxy goes on. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelLook();
+    await this.#pass;
+    await this.#certificates.close();
+  }
+
+  #wake(): void {
+    this.#isDue = true;
+    this.#pass ??= this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#cancelLook();
+    // `#pass` is set before the loop can end.
+    await Promise.resolve();
+    while (this.#isDue && !this.#isClosed && this.#orders !== null) {
+      this.#isDue = false;
+      await this.#step(this.#orders).catch((error: unknown) => this.#p.log.warn("entrance-stuck", { why: reasonOf(error) }));
+    }
+    this.#pass = null;
+    const isIdle = this.#states.size === 0 && this.#p.proxy.running() === null;
+    if (this.#isClosed || isIdle) return;
+    const isEager = [...this.#drainingSince.values()].some((since) => this.#p.clock.now() < since + eagerMs);
+    this.#cancelLook = this.#p.clock.after(isEager ? lookMs.draining : lookMs.resting, () => this.#wake());
+  }
+
+  async #step(orders: Orders): Promise<void> {
+    const { proxy, node } = this.#p;
+    const own = orders.view.things[`entrance/${node}`] as EntranceView | undefined;
+    let draining: readonly Draining[] | null = [];
+    await this.#certificates.loaded;
+    try {
+      if (own?.closing === false && orders.carries) draining = await this.#serve(orders, own);
+      // A view that is not settled may be one that was lost.
+      else if (orders.settled) await Promise.all([proxy.stop(stopGraceMs), this.#certificates.forget()]);
+    } catch (error) {
+      this.#fail(reasonOf(error));
+      await proxy.stop(0);
+    }
+    const isRunning = proxy.running() !== null;
+    if (!isRunning) [this.#applied, draining] = [null, []];
+    if (own !== undefined && this.#host === "") this.#host = await this.#p.address().catch(() => "");
+    this.#record(orders.view, own, isRunning && this.#applied === null ? null : draining);
+  }
+
+  /** Null: the proxy may not have this view's routings. */
+  async #serve(orders: Orders, own: EntranceView): Promise<readonly Draining[] | null> {
+    const { proxy, clock, log } = this.#p;
+    const table = this.#tableOf(orders, own);
+    const mayStartUntil = own.lasting ? forever : orders.leaseUntil;
+    const until = own.lasting ? forever : orders.leaseUntil + killAfterMs;
+    if (proxy.running() === null) {
+      if (this.#applied !== null && mayStartUntil > clock.now()) log.warn("proxy-ended", { next: "it is started again" });
+      this.#applied = null;
+      // A proxy that its guard ends in the middle of a call has not failed.
+      if (mayStartUntil <= clock.now()) this.#failure = null;
+      if (mayStartUntil <= clock.now() || clock.now() < (this.#failure?.retryAt ?? 0)) return [];
+      await proxy.start(table, until);
+      log.info("proxy-started", { proxy: proxy.running() ?? "", port: own.httpPort });
+    } else if (!orders.settled) {
+      if (mayStartUntil > 0) proxy.renew(until);
+      return null;
+    }
+    if (this.#applied === null || clock.now() >= this.#applied.againAt || !isDeepStrictEqual(this.#applied.table, table)) {
+      const faults = await this.#twice(() => proxy.apply(table));
+      this.#applied = { table, faults, againAt: faults.length > 0 ? clock.now() + retryMs.max : Infinity };
+    }
+    // Only now: a lease must not prolong a table that is older than the view that came with it.
+    if (mayStartUntil > 0) proxy.renew(until);
+    if (orders.leaseUntil > 0) proxy.markFresh?.(orders.leaseUntil);
+    const draining = await this.#twice(() => this.#drain(table.routings));
+    this.#failure = null;
+    return draining;
+  }
+
+  /** A second attempt begins by reading what the proxy has. Unlike a restart it costs no connection. */
+  #twice<T>(attempt: () => Promise<T>): Promise<T> {
+    return attempt().catch((error: Error) => (this.#p.proxy.running() === null ? Promise.reject(error) : attempt()));
+  }
+
+  #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
+    const isStale = lasting === true && leaseUntil <= this.#p.clock.now();
+    return {
+      settings,
+      routings: this.#checks.filter(thingsOf<RoutingView>(view, "routing"), isStale),
+      ...this.#certificates.of(view),
+    };
+  }
+
+  async #drain(routings: ProxyTable["routings"]): Promise<readonly Draining[]> {
+    const { proxy, clock, log } = this.#p;
+    const draining = (await proxy.draining()).filter(({ routing, instance }) => !lists(routings[routing], instance));
+    const before = this.#drainingSince;
+    this.#drainingSince = new Map();
+    for (const { routing, instance, ...open } of draining) {
+      const since = before.get(`${routing} ${instance}`) ?? clock.now();
+      this.#drainingSince.set(`${routing} ${instance}`, since);
+      for (const what of ["requests", "connections"] as const) {
+        if (open[what] === 0 || clock.now() < since + (routings[routing]?.drain ?? defaultDrain)[`${what}Ms`]) continue;
+        log.warn("drain-limit", { routing, instance, [what]: open[what] });
+        await proxy.cut({ routing, instance, what });
+      }
+    }
+    return draining;
+  }
+
+  #fail(why: string): void {
+    if (why !== this.#failure?.why) this.#p.log.warn("proxy-failed", { why });
+    const count = (this.#failure?.count ?? 0) + 1;
+    this.#failure = { why, count, retryAt: this.#p.clock.now() + Math.min(retryMs.max, retryMs.first * 2 ** (count - 1)) };
+  }
+
+  /** A proxy that does not run confirms every revision: it will start with this view or a later one. */
+  #record(view: View, own: EntranceView | undefined, draining: readonly Draining[] | null): void {
+    const states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
+    if (own !== undefined) states.set(`entrance/${this.#p.node}`, { of: own, state: this.#reportOf(own) });
+    for (const [id, routing] of Object.entries(thingsOf<RoutingView>(view, "routing"))) {
+      const instances = draining?.flatMap((one) => (one.routing === id ? [one.instance] : [])).toSorted();
+      if (instances === undefined || instances.length > drainingMax) continue;
+      states.set(`routing/${id}`, {
+        of: routing,
+        state: { revision: routing.revision, draining: instances } satisfies RoutingReport,
+      });
+    }
+    const isNew = !isDeepStrictEqual(states, this.#states);
+    this.#states = states;
+    if (isNew) this.#p.onChange();
+  }
+
+  #reportOf({ closing, address }: EntranceView): EntranceReport {
+    const proxy = this.#p.proxy.running();
+    const host = address === "0.0.0.0" || address === "::" ? this.#host : address;
+    const report = (phase: EntranceReport["phase"], message: string) => ({ phase, proxy, host, message: message.slice(0, 500) });
+    if (proxy !== null) return report("serving", [...(this.#applied?.faults ?? []), ...this.#certificates.faults].join("; "));
+    if (closing) return report("closed", "");
+    if (this.#orders?.carries !== true) return report("waiting", "the node is drained");
+    return this.#failure === null ? report("waiting", "it has no lease") : report("failed", this.#failure.why);
+  }
+}
+
+const lists = (routing: Routing | undefined, instance: string): boolean =>
+  routing?.sides.some(({ instances }) => instances.some(({ id }) => id === instance)) === true;

@@ -1,0 +1,290 @@
+/** Drives HAProxy in master-worker mode. Only a change of its `Frame` takes a reload. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { addTraffic, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
+import { isHttp } from "@aether/core/internal/delivery/routing/plan";
+import type { SideReading, Traffic } from "@aether/core/internal/delivery/routing/traffic";
+import { runTool } from "../../../workloads/runtime/tool.ts";
+import { answerMs } from "../control-socket.ts";
+import { obstacleAt } from "../free-port.ts";
+import type { ProxyProgram } from "../guarded-proxy.ts";
+import type { Cut, Draining, ProxyTable } from "../ports.ts";
+import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
+import { HaproxyCertificates } from "./certificates.ts";
+import { changesTo, type WorkerState } from "./changes.ts";
+import {
+  bucketsPerPool,
+  configurationOf,
+  divertedBucket,
+  latencyMap,
+  reloadingVariable,
+  rulesDigest,
+  type Frame,
+} from "./configuration.ts";
+import { grpcScript, grpcScriptFile } from "./grpc.ts";
+import { isRequestLane, lanesOf, layoutOf, mapNames, type Layout } from "./layout.ts";
+import { Pools, sideKeys } from "./pools.ts";
+import { RuntimeApi, type Answers, type Stat } from "./runtime-api.ts";
+
+/** Between the notice to busy clients and a reload. */
+const noticeMs = 500;
+
+/** Why the HAProxy on the PATH cannot be used, or null. */
+export async function haproxyObstacle(): Promise<string | null> {
+  try {
+    const build = await runTool("haproxy", ["-vv"], { timeout: answerMs });
+    const [, major, minor] = /version (\d+)\.(\d+)/.exec(build) ?? [];
+    const fits = Number(major) * 100 + Number(minor) >= 206 && / \+OPENSSL\b/.test(build) && / \+(?:STATIC_)?PCRE/.test(build);
+    return fits ? null : "HAProxy must be 2.6 or later, with OpenSSL and PCRE";
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+const hasLua = async (): Promise<boolean> => / \+LUA\b/.test(await runTool("haproxy", ["-vv"], { timeout: answerMs }));
+
+export class Haproxy implements ProxyProgram {
+  readonly #folder: ProxyFolder;
+  readonly #api: RuntimeApi;
+  readonly #pools: Pools;
+  readonly #certificates: HaproxyCertificates;
+  /** Null after a failure, and in a new agent: it is read again. */
+  #state: WorkerState | null = null;
+  #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string> } | null = null;
+  #mayHaveOldWorkers = true;
+
+  constructor(folder: ProxyFolder) {
+    this.#folder = folder;
+    this.#api = new RuntimeApi(folder);
+    this.#pools = new Pools(folder);
+    this.#certificates = new HaproxyCertificates(folder, this.#api);
+  }
+
+  async prepare(table: ProxyTable): Promise<readonly string[]> {
+    const { frame, layout } = await this.#plan(table);
+    this.#writeFiles(table, frame, layout);
+    this.#folder.write("certificates.list", "");
+    this.#pools.frame = frame;
+    this.#pools.save();
+    return ["haproxy", "-W", "-db", "-S", "unix@master.sock,mode,600", "-f", "haproxy.cfg"];
+  }
+
+  async ping(): Promise<void> {
+    await this.#api.workerPid();
+    await this.#api.workers();
+  }
+
+  async finish(): Promise<void> {
+    const master = /^(\d+) +master /m.exec(await this.#api.askMaster("show proc"))?.[1];
+    if (master !== undefined) process.kill(Number(master), "SIGUSR1");
+  }
+
+  async apply(table: ProxyTable): Promise<readonly string[]> {
+    const { frame, layout, faults } = await this.#plan(table);
+    this.#pools.save();
+    if (!isDeepStrictEqual(frame, this.#pools.frame)) await this.#reload(table, frame, layout);
+    const { commands, next } = changesTo(this.#state ?? (await this.#readState()), layout);
+    this.#state = null;
+    await this.#api.run(commands);
+    this.#state = next;
+    this.#folder.emptyLog("proxy");
+    this.#applied = { layout, sides: new Set(sideKeys(table.routings)) };
+    return [...faults, ...(await this.#certificates.apply(table.certificates))];
+  }
+
+  async draining(): Promise<readonly Draining[]> {
+    if (this.#applied === null) throw new Error("HAProxy has no table yet");
+    const { layout, sides } = this.#applied;
+    const { servers, bySide } = this.#pools;
+    if (servers.size === layout.servers.size && bySide.size === sides.size) return this.#api.workerPid().then(() => []);
+    const inUse = new Set([...layout.servers.values()].map(({ pool }) => pool));
+    const [found, left] = [new Map<string, Draining>(), new Set<string>()];
+    for (const { old, stats } of await this.#allStats()) {
+      const pending = new Map(
+        stats.flatMap((stat) => (stat.server === null ? [[`${stat.lane}${stat.pool}`, stat.open] as const] : [])),
+      );
+      for (const { lane, pool, server: name, open, queued, isEnabled } of stats) {
+        const server = name === null || layout.servers.has(name) ? undefined : servers.get(name);
+        if (server === undefined || name === null) continue;
+        // A server that is still enabled may get what waits in its backend.
+        const count = isEnabled && (old !== undefined || !inUse.has(pool)) ? (pending.get(`${lane}${pool}`) ?? 0) : open + queued;
+        if (count === 0 && old === undefined && (await this.#delete(`${lane}${pool}/${name}`))) continue;
+        if (count > 0 || old === undefined) left.add(name);
+        if (count === 0) continue;
+        const { routing, instance } = server;
+        const sum = found.get(`${routing} ${instance}`) ?? { routing, instance, requests: 0, connections: 0 };
+        const what = isRequestLane(lane) ? "requests" : "connections";
+        found.set(`${routing} ${instance}`, { ...sum, [what]: sum[what] + count });
+      }
+    }
+    for (const name of servers.keys()) if (!layout.servers.has(name) && !left.has(name)) servers.delete(name);
+    await this.#releasePools(sides);
+    this.#pools.save();
+    return [...found.values()];
+  }
+
+  async cut({ routing, instance, what }: Cut): Promise<void> {
+    const paths = [...this.#pools.servers].flatMap(([name, server]) => {
+      const isMeant = server.routing === routing && server.instance === instance;
+      const meant = lanesOf(server).filter((lane) => isRequestLane(lane) === (what === "requests"));
+      return isMeant ? meant.map((lane) => `${lane}${server.pool}/${name}`) : [];
+    });
+    this.#state = null;
+    for (const path of paths) await this.#api.ask(`disable server ${path};shutdown sessions server ${path}`);
+    for (const old of await this.#oldWorkers()) await this.#api.endSessions(old, paths);
+  }
+
+  async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
+    const { worker, totalOf } = await this.#counters();
+    return [...this.#pools.bySide].flatMap(([key, pool]) => {
+      const [routing = "", side = ""] = key.split(" ");
+      if (!routings.includes(routing)) return [];
+      const spent = this.#pools.spent.get(pool);
+      const before = spent?.worker === worker ? spent.traffic : noTraffic;
+      const series = `${this.#folder.leaderOf("proxy")?.start}.${worker}.${pool}.${spent?.turn ?? 0}`;
+      const traffic = addTraffic(totalOf(pool), before, -1);
+      return [{ routing, side, series, ...traffic, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
+    });
+  }
+
+  /** A TCP port that is taken is left out: HAProxy would refuse the whole configuration. */
+  async #plan(
+    table: ProxyTable,
+  ): Promise<{ readonly frame: Frame; readonly layout: Layout; readonly faults: readonly string[] }> {
+    const pools = this.#pools.assign(table);
+    const [tcpPorts, faults] = [new Array<number>(), new Array<string>()];
+    for (const route of Object.values(table.routings).flatMap(({ routes }) => routes)) {
+      if (isHttp(route)) continue;
+      const fault = this.#pools.frame.tcpPorts.includes(route.port) ? null : await obstacleAt(table.settings.address, route.port);
+      if (fault === null) tcpPorts.push(route.port);
+      else faults.push(fault);
+    }
+    const layout = layoutOf(table, this.#pools.bySide, tcpPorts);
+    for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
+    let { http2 } = this.#pools.frame;
+    if (Object.values(table.routings).some(usesHttp2)) {
+      http2 ??= (await hasLua()) ? "judged" : "unjudged";
+      if (http2 === "unjudged")
+        faults.push("this HAProxy has no Lua, so a gRPC call that fails in its trailer counts as no error");
+    }
+    const frame = { pools, tcpPorts: tcpPorts.toSorted((a, b) => a - b), rules: rulesDigest(table.settings), http2 };
+    return { frame, layout, faults };
+  }
+
+  #writeFiles({ settings }: ProxyTable, frame: Frame, { servers, maps }: Layout): void {
+    for (const map of mapNames) this.#folder.write(`${map}.map`, [...maps[map]].map((row) => `${row.join(" ")}\n`).join(""));
+    this.#folder.write("latency.map", latencyMap);
+    this.#folder.write(grpcScriptFile, grpcScript);
+    this.#folder.write("haproxy.cfg", configurationOf(settings, frame, servers));
+  }
+
+  /** `reload` answers nothing in 2.6. It is over when another worker answers, and the old ones take nothing new. */
+  async #reload(table: ProxyTable, frame: Frame, layout: Layout): Promise<void> {
+    const api = this.#api;
+    const before = await api.workerPid();
+    // A reload closes a connection between two requests, and the client's next one would be lost on its way.
+    await api.run(["experimental-mode on", `set var ${reloadingVariable} bool(1)`]);
+    await sleep(noticeMs);
+    this.#writeFiles(table, frame, layout);
+    [this.#state, this.#mayHaveOldWorkers] = [null, true];
+    await api.askMaster("reload").catch(() => undefined);
+    const isOver = async (): Promise<boolean> => {
+      const { current, old } = await api.workers();
+      if (current === before || current !== (await api.workerPid())) return false;
+      return !old.includes(before) || (await api.ask("show info", before)).includes("\nStopping: 1");
+    };
+    if (!(await waitUntil(() => isOver().catch(() => false), answerMs / 2)))
+      throw new Error(`HAProxy does not reload: ${this.#folder.lastWordsOf("proxy")}`);
+    [this.#pools.frame, this.#mayHaveOldWorkers] = [frame, true];
+    this.#pools.save();
+  }
+
+  async #readState(): Promise<WorkerState> {
+    const stats = await this.#api.stats();
+    const maps = await Promise.all(mapNames.map(async (map) => [map, await this.#api.rows(map)] as const));
+    return {
+      servers: new Map(
+        stats.flatMap((stat) => (stat.server === null ? [] : [[`${stat.lane}${stat.pool}/${stat.server}`, stat] as const])),
+      ),
+      maps: Object.fromEntries(maps) as unknown as Layout["maps"],
+    };
+  }
+
+  /** HAProxy refuses while the server has idle connections. */
+  async #delete(path: string): Promise<boolean> {
+    const [state, found] = [this.#state, this.#state?.servers.get(path)];
+    this.#state = null;
+    const isDeleted = (await this.#api.ask(`disable server ${path};del server ${path}`)).includes("Server deleted");
+    if (isDeleted) state?.servers.delete(path);
+    else if (found !== undefined) state?.servers.set(path, { ...found, isEnabled: false });
+    this.#state = state;
+    return isDeleted;
+  }
+
+  async #releasePools(sides: ReadonlySet<string>): Promise<void> {
+    const { bySide, servers, spent } = this.#pools;
+    const occupied = new Set([...servers.values()].map(({ pool }) => pool));
+    const unused = [...bySide].filter(([key, pool]) => !sides.has(key) && !occupied.has(pool));
+    if (unused.length === 0) return;
+    const { worker, totalOf } = await this.#counters();
+    for (const [key, pool] of unused) {
+      spent.set(pool, {
+        worker,
+        turn: (spent.get(pool)?.turn ?? 0) + 1,
+        traffic: { ...totalOf(pool), inFlight: 0, queued: 0, waiting: 0 },
+      });
+      bySide.delete(key);
+    }
+  }
+
+  /** Old workers add only what is open there. */
+  async #counters(): Promise<{ readonly worker: number; readonly totalOf: (pool: number) => Traffic }> {
+    const worker = await this.#api.workerPid();
+    const [all, answers] = await Promise.all([this.#allStats(), this.#api.answers()]);
+    if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
+    const backends = all.flatMap(({ old, stats }) => stats.flatMap((stat) => (stat.server === null ? [{ ...stat, old }] : [])));
+    const byPool = Map.groupBy(backends, ({ pool }) => pool);
+    const totalOf = (pool: number): Traffic =>
+      poolTraffic(byPool.get(pool) ?? [], (bucket) => answers.get(pool * bucketsPerPool + bucket));
+    return { worker, totalOf };
+  }
+
+  async #allStats(): Promise<readonly { readonly old: number | undefined; readonly stats: readonly Stat[] }[]> {
+    const all = [];
+    for (const old of [undefined, ...(await this.#oldWorkers())]) all.push({ old, stats: await this.#api.stats(old) });
+    return all;
+  }
+
+  async #oldWorkers(): Promise<readonly number[]> {
+    if (!this.#mayHaveOldWorkers) return [];
+    const { frame } = this.#pools;
+    const { old } = await this.#api.workers();
+    if (frame === this.#pools.frame) this.#mayHaveOldWorkers = old.length > 0;
+    return old;
+  }
+}
+
+const sumOf = <T>(items: readonly T[], count: (item: T) => number | undefined): number =>
+  items.reduce((sum, item) => sum + (count(item) ?? 0), 0);
+
+/** HAProxy counts no request that got no answer. They are what the backends were given, less what the table has seen answered. */
+function poolTraffic(
+  backends: readonly (Stat & { readonly old: number | undefined })[],
+  answersIn: (bucket: number) => Answers | undefined,
+): Traffic {
+  const own = backends.filter(({ old }) => old === undefined);
+  const web = own.filter(({ lane }) => lane !== "t");
+  const buckets = noTraffic.latency.map((_, at) => answersIn(at));
+  const waiting = Math.max(0, sumOf(web, ({ open }) => open) - sumOf(buckets, (one) => one?.open));
+  return {
+    requests: sumOf(own, ({ requests }) => requests),
+    errors:
+      sumOf(own, ({ errors }) => errors) + sumOf(buckets, (one) => one?.failedCalls) + (answersIn(divertedBucket)?.count ?? 0),
+    latency: buckets.map((one) => one?.count ?? 0),
+    inFlight: sumOf(backends, ({ open, queued }) => Math.max(0, open - queued)),
+    queued: sumOf(backends, ({ queued }) => queued),
+    unanswered: Math.max(0, sumOf(web, ({ begun }) => begun) - sumOf(buckets, (one) => one?.count) - waiting),
+    waiting,
+  };
+}

@@ -1,0 +1,70 @@
+/** What an entrance needs of its machine. HAProxy, the built-in proxy and the simulator's fake differ only in these. */
+import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
+import type { InstanceCheck, Routing } from "@aether/core/internal/delivery/routing/spec";
+import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { AgentPorts } from "../../ports.ts";
+
+/** All that a proxy must know. A built-in proxy outlives upgrades, so fields may only be added. */
+export interface ProxyTable {
+  readonly settings: EntranceSettings;
+  readonly routings: Readonly<Record<string, Routing>>;
+  /** Chain and key as PEM, by host. Null: keep the one that it has. */
+  readonly certificates: Readonly<Record<string, string | null>>;
+  /** Answers to HTTP-01 challenges, by token. */
+  readonly challenges: Readonly<Record<string, string>>;
+}
+
+/** An instance that the table no longer lists where it was, with what is still open. */
+export interface Draining {
+  readonly routing: string;
+  readonly instance: string;
+  readonly requests: number;
+  /** Websockets and TCP connections. */
+  readonly connections: number;
+}
+
+export interface Cut extends Pick<Draining, "routing" | "instance"> {
+  readonly what: "requests" | "connections";
+}
+
+/** One running proxy. Only `traffic` is called while another call is under way. A rejection means that it does not work. */
+export interface Proxy {
+  /** Resolves, with what it could not do, when no new request follows an earlier table. */
+  apply(table: ProxyTable): Promise<readonly string[]>;
+  draining(): Promise<readonly Draining[]>;
+  cut(cut: Cut): Promise<void>;
+  traffic(routings: readonly string[]): Promise<readonly SideReading[]>;
+}
+
+/** A time of the agent's clock that never comes. */
+export const forever = 1e15;
+
+/** The process of a proxy. It outlives the agent, and ends by itself at the time that it was last given. */
+export interface ProxyProcess extends Proxy {
+  /** Null: none runs. */
+  running(): ProxyKind | null;
+  /** With this table. `until`: a time of the agent's clock. */
+  start(table: ProxyTable, until: number): Promise<void>;
+  renew(until: number): void;
+  /** Its routes count as fresh until this time. That decides who holds a virtual address. */
+  markFresh?(until: number): void;
+  /** It takes nothing new, and has ended when this resolves. */
+  stop(graceMs: number): Promise<void>;
+}
+
+export interface EntrancePorts extends Pick<AgentPorts, "clock" | "log"> {
+  readonly node: string;
+  readonly proxy: ProxyProcess;
+  /** The IP address at which others reach this node. */
+  readonly address: () => Promise<string>;
+  readonly readSecret: (path: string) => Promise<string>;
+  /** Keeps the certificates through a boot. */
+  readonly certificateCopy?: {
+    load(): Promise<ReadonlyMap<string, string>>;
+    save(copy: ReadonlyMap<string, string>): Promise<void>;
+  };
+  /** Rejects with the reason. */
+  readonly checkInstance?: (host: string, check: InstanceCheck) => Promise<void>;
+  /** `observe` would give something new. */
+  readonly onChange: () => void;
+}

@@ -1,0 +1,130 @@
+/** Runs keepalived beside the proxy, so that one of the entrances whose proxy runs holds the virtual address (VRRP 3, RFC 5798). */
+import { BlockList } from "node:net";
+import { networkInterfaces } from "node:os";
+import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/settings";
+import { livesFunction, sendSignal } from "../../workloads/runtime/processes.ts";
+import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
+
+const [startMs, restartMs] = [1_000, 4_000];
+
+/** It ends with the proxy, also without an agent. A keepalived that was killed leaves the address behind. */
+const guardScript = `trap '' HUP
+trap 'leaving=1' TERM INT
+${livesFunction}
+keepalived --dont-fork --log-console --no-syslog --vrrp --use-file "$PWD/keepalived.conf" \\
+  --pid "$PWD/vrrp-parent" --vrrp_pid "$PWD/vrrp" 2>keepalived.log &
+child=$!
+while [ -z "$leaving" ] && lives "$1" "$2" && lives "$child"; do sleep 0.2; done 2>/dev/null
+kill -s TERM "$child" 2>/dev/null
+ip address del "$3/32" dev "$4" 2>/dev/null
+wait
+kill -s KILL 0
+`;
+
+/** It fails when the routes are stale. It reads the clock itself, so it also tells of an agent that is dead. */
+const freshScript = `read -r now _ </proc/uptime && read -r until <"$0.until" && [ "\${now%.*}\${now#*.}" -lt "$until" ]\n`;
+
+/**
+ * Equals do not preempt, so the address moves when its holder fails, after three missed advertisements. It also moves from stale routes
+ * to fresh ones. The delay is longer than leases differ: when all entrances lose the leader, it stays where it is.
+ */
+export const keepalivedConfiguration = (
+  { address, routerId }: VirtualAddress,
+  device: string,
+  freshFile = "fresh",
+): string => `global_defs {
+  vrrp_version 3
+  max_auto_priority -1
+  script_user root
+}
+vrrp_script fresh {
+  script "/bin/sh ${freshFile}"
+  interval 1
+  timeout 5
+  weight -50
+}
+vrrp_instance aether {
+  state BACKUP
+  preempt_delay 8
+  track_script {
+    fresh
+  }
+  interface ${device}
+  virtual_router_id ${routerId}
+  advert_int 0.4
+  virtual_ipaddress {
+    ${address}/32
+  }
+}
+`;
+
+export class VirtualAddressKeeper {
+  readonly #folder: ProxyFolder;
+  #spawned = { at: -Infinity, beside: 0 };
+
+  constructor(folder: ProxyFolder) {
+    this.#folder = folder;
+  }
+
+  /** `until`: a time of the agent's clock. */
+  markFresh(until: number): void {
+    const text = `${Math.floor(until / 10)}\n`;
+    if (this.#folder.read("fresh.until").trim() !== text.trim()) this.#folder.write("fresh.until", text);
+  }
+
+  /** Resolves with what does not work. */
+  async keep(virtual: VirtualAddress | undefined): Promise<readonly string[]> {
+    const folder = this.#folder;
+    const wanted = virtual === undefined ? "" : JSON.stringify(virtual);
+    const isSame = folder.read("virtual.json") === wanted;
+    if (isSame && virtual === undefined) return [];
+    if (isSame && virtual !== undefined && folder.runs("keepalived")) return this.#upgrade(virtual);
+    const proxy = folder.leaderOf("proxy");
+    if (isSame && proxy?.pid === this.#spawned.beside && performance.now() < this.#spawned.at + restartMs) return this.#faults();
+    await folder.releaseAddress();
+    folder.remove("virtual.json");
+    if (virtual === undefined || proxy === null) return [];
+    if (process.getuid?.() !== 0) return ["a virtual address needs an agent that runs as root"];
+    const device = virtual.interface ?? deviceOf(virtual.address);
+    if (device === undefined) return [`no network of the node holds ${virtual.address}; name one with --interface`];
+    for (const stale of ["vrrp", "vrrp-parent"]) folder.remove(stale);
+    this.#configure(virtual, device);
+    folder.write("virtual.json", wanted);
+    folder.spawn("keepalived", guardScript, [String(proxy.pid), String(proxy.start), virtual.address, device]);
+    this.#spawned = { at: performance.now(), beside: proxy.pid };
+    await waitUntil(() => folder.read("vrrp") !== "" || !folder.runs("keepalived"), startMs);
+    return this.#faults();
+  }
+
+  #configure(virtual: VirtualAddress, device: string): void {
+    this.#folder.write("keepalived.conf", keepalivedConfiguration(virtual, device, this.#folder.pathOf("fresh")));
+    this.#folder.write("fresh", freshScript);
+  }
+
+  /** A keepalived that 0.5.0 has started knows no stale routes. It keeps the address while it reloads. */
+  #upgrade(virtual: VirtualAddress): readonly string[] {
+    if (this.#folder.read("fresh") !== "") return [];
+    const [device, pid] = [virtual.interface ?? deviceOf(virtual.address), Number(this.#folder.read("vrrp-parent"))];
+    if (device === undefined || !(pid > 1)) return [];
+    this.#configure(virtual, device);
+    sendSignal(pid, "SIGHUP");
+    return [];
+  }
+
+  #faults(): readonly string[] {
+    if (this.#folder.runs("keepalived")) return [];
+    const words = this.#folder.lastWordsOf("keepalived");
+    return [words.endsWith("not found") ? "keepalived is not installed" : `keepalived has ended: ${words}`];
+  }
+}
+
+function deviceOf(address: string): string | undefined {
+  return Object.entries(networkInterfaces()).find(([, networks = []]) =>
+    networks.some(({ family, cidr }) => {
+      const [own = "", bits] = cidr?.split("/") ?? [];
+      const list = new BlockList();
+      if (family === "IPv4" && own !== "") list.addSubnet(own, Number(bits));
+      return list.check(address);
+    }),
+  )?.[0];
+}

@@ -1,0 +1,83 @@
+/** Adds the entrance to a node's work. Its code is loaded when the node first is one. */
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { certificatesFile } from "../../folder.ts";
+import type { NodeWorkOptions } from "../../node-work.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { Orders, Work } from "../../ports.ts";
+import { checkInstance } from "../../workloads/resources/health-check.ts";
+import { copyOnDisk } from "../../workloads/resources/secret-copies.ts";
+import type { Entrance } from "./entrance.ts";
+import { ProxyFolder } from "./proxy-folder.ts";
+
+type EntranceOptions = Pick<NodeWorkOptions, "node" | "folder" | "clock" | "log" | "address" | "fetchSecrets" | "onChange"> &
+  Partial<Pick<NodeWorkOptions, "key">>;
+
+/** As `aetherd agent --proxy`, it runs the built-in proxy. */
+export const proxyFlag = "--proxy";
+
+export class WithEntrance implements Work {
+  readonly #work: Work;
+  readonly #o: EntranceOptions;
+  readonly #folder: ProxyFolder;
+  readonly #hadProxy: boolean;
+  #orders: Orders | undefined;
+  #entrance: Entrance | undefined;
+  #loading: Promise<void> | undefined;
+
+  constructor(work: Work, o: EntranceOptions) {
+    this.#work = work;
+    this.#o = o;
+    this.#folder = new ProxyFolder(o.folder.path);
+    this.#hadProxy = this.#folder.exists;
+  }
+
+  /** The entrance goes first: a switch of traffic waits for it. */
+  obey(orders: Orders): void {
+    this.#orders = orders;
+    this.#entrance?.obey(orders);
+    if (this.#hadProxy || `entrance/${this.#o.node}` in orders.view.things)
+      this.#loading ??= this.#load().catch((error: unknown) => this.#o.log.warn("entrance-stuck", { why: reasonOf(error) }));
+    this.#work.obey(orders);
+  }
+
+  observe(): ReturnType<Work["observe"]> {
+    const [seen, own] = [this.#work.observe(), this.#entrance?.observe()];
+    return own === undefined
+      ? seen
+      : { ...seen, running: [...seen.running, ...own.running], states: { ...own.states, ...seen.states } };
+  }
+
+  async traffic(routings: unknown): Promise<unknown> {
+    await this.#loading;
+    return this.#entrance?.traffic(routings as readonly string[]) ?? [];
+  }
+
+  answersChallenge = (token: unknown): boolean => this.#entrance?.answersChallenge(String(token)) === true;
+
+  /** The proxy goes on. */
+  async close(): Promise<void> {
+    await this.#loading;
+    await this.#entrance?.close();
+  }
+
+  async #load(): Promise<void> {
+    const [{ Entrance }, { GuardedProxy }] = await Promise.all([import("./entrance.ts"), import("./guarded-proxy.ts")]);
+    const builtin = [process.execPath, process.argv[1] ?? "", "agent", proxyFlag];
+    const readSecret = async (path: string): Promise<string> => {
+      const [found = { fault: "this agent fetches no secrets" }] = (await this.#o.fetchSecrets?.([path])) ?? [];
+      if ("fault" in found) throw new Error(found.fault);
+      const decoded = decodeText(Buffer.from(found.value, "base64"));
+      return "text" in decoded ? decoded.text : "";
+    };
+    const { folder, key } = this.#o;
+    const copy = key === undefined ? {} : { certificateCopy: copyOnDisk(folder, key, certificatesFile) };
+    this.#entrance = new Entrance({
+      ...this.#o,
+      ...copy,
+      readSecret,
+      checkInstance,
+      proxy: new GuardedProxy(this.#folder, builtin),
+    });
+    if (this.#orders !== undefined) this.#entrance.obey(this.#orders);
+  }
+}

@@ -1,0 +1,111 @@
+/** The deadman's process and its folder in memory. Every agent of a data folder finds the same. */
+import { spawn } from "node:child_process";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { setPriority } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
+import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
+import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
+import { systemPath } from "../../workloads/runtime/shim.ts";
+import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
+import { deadmanScript } from "./script.ts";
+import type { Watchdog } from "./watchdog.ts";
+
+const [lookMs, patienceMs] = [10, 5_000];
+
+export class DeadmanProcess {
+  readonly path: string;
+  readonly #dataDir: string;
+  readonly #place: { readonly folder: string };
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+    this.#place = { folder: join(dataDir, "deadman") };
+    this.path = runPath(this.#place);
+  }
+
+  /** Null if there was none, or it has left in order. */
+  get id(): ProcessId | null {
+    return parseProcess(this.read("pid"));
+  }
+
+  /** The one that it was started with. */
+  get watchdog(): Watchdog | null {
+    return JSON.parse(this.read("watchdog") || "null") as Watchdog | null;
+  }
+
+  get exists(): boolean {
+    return isOwnFolder(this.path);
+  }
+
+  /** Ids of tasks. */
+  get covered(): readonly string[] {
+    return namesIn(this.path, /\.cover$/).map((name) => name.slice(0, -".cover".length));
+  }
+
+  read = (name: string): string => (this.exists ? textIn(join(this.path, name)) : "");
+  remove = (name: string): void => rmSync(join(this.path, name), { force: true });
+
+  write(name: string, text: string): void {
+    const draft = join(makeRunFolder(this.#place), "draft");
+    writeFileSync(draft, text);
+    renameSync(draft, join(this.path, name));
+  }
+
+  /** Starts it unless it runs, and tells whether it covers new runs. Write `lease` first. */
+  async ensure(watchdog: Watchdog | null): Promise<boolean> {
+    if (isAlive(this.id)) signalGroup(this.id, "SIGCONT");
+    else this.#spawn(watchdog);
+    const { id } = this;
+    const isReady = (): boolean => this.read("ready") === `${id?.pid} ${id?.start}\n`;
+    await waitUntil(() => isReady() || !isAlive(id));
+    return isReady();
+  }
+
+  /** It stays while anything that it covers runs. One that was killed has left the watchdog armed, so another one must leave for it. */
+  async dismiss(): Promise<void> {
+    if (this.id !== null && (isAlive(this.id) || this.watchdog !== null)) await this.ensure(this.watchdog);
+    const { id } = this;
+    if (isAlive(id)) signalGroup(id, "SIGTERM");
+    await waitUntil(() => !isAlive(id));
+    if (!isAlive(id) && this.exists) rmSync(this.path, { recursive: true, force: true });
+  }
+
+  #spawn(watchdog: Watchdog | null): void {
+    this.write("watchdog", JSON.stringify(watchdog));
+    const { cgroups, shimCgroup } = confine(this.#dataDir, "deadman", null);
+    cgroups.forEach(removeCgroup);
+    this.write("aether-deadman", deadmanScript);
+    const child = spawn("/bin/sh", ["./aether-deadman", watchdog?.device ?? "", shimCgroup], {
+      cwd: this.path,
+      env: { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` },
+      detached: true,
+      stdio: ["pipe", "ignore", "ignore", ...maskedDescriptors()],
+    });
+    child.on("error", () => undefined).unref();
+    child.stdin?.on("error", () => undefined);
+    try {
+      const stat = textIn(`/proc/${child.pid}/stat`);
+      const id = parseProcess(stat);
+      if (id === null) throw new Error("/bin/sh does not start");
+      this.write("pid", stat);
+      child.stdin?.write(`${id.pid} ${id.start}\n`);
+      prefer(id.pid);
+    } finally {
+      child.stdin?.end();
+    }
+  }
+}
+
+function prefer(pid: number): void {
+  try {
+    setPriority(pid, -20);
+  } catch {
+    // Only root may.
+  }
+}
+
+async function waitUntil(holds: () => boolean): Promise<void> {
+  for (let waitedMs = 0; waitedMs < patienceMs && !holds(); waitedMs += lookMs) await sleep(lookMs);
+}

@@ -1,0 +1,193 @@
+/** The agent's side of the deadman: it passes leases on, and keeps one running while there are singletons. See docs/internals/leases.md. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Report } from "@aether/core/internal/cluster/agent/events";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
+import type { AgentPorts } from "../../ports.ts";
+import { Uncovered, type GuardOf } from "../../workloads/runtime/guard.ts";
+import { endedWithoutLease, type Launcher } from "../../workloads/runtime/launcher.ts";
+import { isAlive } from "../../workloads/runtime/processes.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import { isLaunched, reasonOf } from "../../workloads/tasks/record.ts";
+import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
+import { coverOf } from "./cover.ts";
+import { DeadmanProcess } from "./deadman-process.ts";
+import { gateScript } from "./script.ts";
+import { findWatchdog, type Watchdog } from "./watchdog.ts";
+
+interface DeadmanOptions extends Pick<AgentPorts, "clock" | "log"> {
+  readonly dataDir: string;
+  /** AETHER_WATCHDOG. */
+  readonly setting: string;
+  readonly launcher: Launcher;
+  readonly supervisor: () => Pick<Supervisor, "tasks" | "recordOf" | "startsUntil">;
+}
+
+const tendMs = 1_000;
+
+export class Deadman {
+  readonly #o: DeadmanOptions;
+  readonly #process: DeadmanProcess;
+  #watchdog: Watchdog | null = null;
+  /** Singletons that run keep the watchdog that they were started under, whatever the setting says now. */
+  #followsSetting = false;
+  /** The watchdog that the cluster counts on. */
+  #promised: Report["watchdog"];
+  /** The end of the lease, and that of the last one which ran out before it was renewed. */
+  #lease = { until: 0, gap: 0 };
+  #queue: Promise<unknown> = Promise.resolve();
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
+  #fault = "";
+
+  constructor(o: DeadmanOptions) {
+    this.#o = o;
+    this.#process = new DeadmanProcess(o.dataDir);
+  }
+
+  /** Adopts what an earlier agent has left. */
+  async open(storedUntil: number): Promise<void> {
+    const [until = 0, gap = 0] = this.#process.read("lease").split(" ").map(Number);
+    this.#lease = { until: Math.max(until, Math.floor(storedUntil)), gap };
+    this.#watchdog = this.#process.watchdog;
+    await this.#tend();
+  }
+
+  /** The deadman goes on. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    await this.#queue;
+  }
+
+  /** For the agent's receipt. */
+  get report(): Pick<Report, "watchdog"> {
+    return this.#watchdog === null ? {} : { watchdog: { timeoutMs: this.#watchdog.timeoutMs, virtual: this.#watchdog.virtual } };
+  }
+
+  /** False: the lease does not count, because the cluster still relies on a better watchdog than there is. */
+  renew(leaseUntil: number, promised: Report["watchdog"]): boolean {
+    this.#promised = promised;
+    if (!this.#keepsPromise()) return false;
+    const { until, gap } = this.#lease;
+    if (Math.floor(leaseUntil) <= until) return true;
+    this.#lease = { until: Math.floor(leaseUntil), gap: until <= this.#o.clock.now() ? until : gap };
+    if (this.#process.exists) this.#attempt(() => this.#writeLease());
+    return true;
+  }
+
+  guardOf: GuardOf = async (id) => {
+    const task = this.#o.supervisor().recordOf(id)?.task;
+    if (!task || !needsLease(task.template)) return null;
+    await this.#inTurn(() => this.#ensure()).catch((error: unknown) => {
+      throw new Uncovered(`it waits for the node's deadman: ${reasonOf(error)}`);
+    });
+    return {
+      endedFile: this.#endedFile(task),
+      gate: (whereabouts) => {
+        this.#uncover(id);
+        const until = this.#keepsPromise() ? this.#o.supervisor().startsUntil(id) : 0;
+        return gateScript(this.#process.path, id, coverOf(task, whereabouts), until);
+      },
+    };
+  };
+
+  markEnded = ({ id }: Task): void => this.#attempt(() => this.#process.write(`${id}.ended`, ""));
+  hasEnded = (task: Task): boolean => needsLease(task.template) && (existsSync(this.#endedFile(task)) || endedWithoutLease(task));
+
+  async #tend(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    await this.#inTurn(async () => {
+      const launched = this.#launched();
+      const ids = new Set(launched.map(({ id }) => id));
+      for (const id of this.#process.covered) if (!ids.has(id)) this.#uncover(id);
+      if (ids.size > 0 && (isAlive(this.#process.id) || this.#coverRunning(launched))) return this.#ensure();
+      await this.#process.dismiss();
+      this.#clearFault();
+      if (this.#followsSetting || this.#process.exists) return;
+      this.#followsSetting = true;
+      this.#watchdog = await findWatchdog(this.#o.setting, this.#o.log);
+    }).catch((error: unknown) => this.#complain(error));
+    if (this.#process.exists) this.#tendSoon();
+  }
+
+  #tendSoon(): void {
+    if (!this.#isClosed) this.#timer ??= setTimeout(() => void this.#tend(), tendMs).unref();
+  }
+
+  async #ensure(): Promise<void> {
+    if (this.#isClosed) throw new Error("the agent stops");
+    this.#tendSoon();
+    this.#writeLease();
+    if (!isAlive(this.#process.id)) {
+      if (this.#process.id !== null) this.#o.log.warn("deadman-replaced", { pid: this.#process.id.pid });
+      this.#coverRunning(this.#launched());
+    }
+    if (await this.#process.ensure(this.#watchdog)) this.#clearFault();
+    else if (this.#lease.until > this.#o.clock.now())
+      throw new Error(this.#watchdog === null ? "it does not answer" : `it cannot feed ${this.#watchdog.device}`);
+  }
+
+  /** Writes the covers that were deleted, and tells whether any of the tasks runs. */
+  #coverRunning(tasks: readonly Task[]): boolean {
+    let isAnyRunning = false;
+    for (const task of tasks) {
+      const { pid, start, ...whereabouts } = this.#o.launcher.locate(task);
+      isAnyRunning ||= pid !== undefined || this.#o.launcher.runs(task);
+      if (pid === undefined || this.#process.read(`${task.id}.cover`) !== "") continue;
+      this.#process.write(`${task.id}.cover`, `${coverOf(task, whereabouts)} since=${10 * start} start=${start} pid=${pid}\n`);
+    }
+    return isAnyRunning;
+  }
+
+  #launched(): readonly Task[] {
+    const supervisor = this.#o.supervisor();
+    return supervisor.tasks.filter(({ id, template }) => {
+      const record = supervisor.recordOf(id);
+      return needsLease(template) && record !== undefined && isLaunched(record);
+    });
+  }
+
+  #keepsPromise(): boolean {
+    const [promised, own] = [this.#promised, this.#watchdog];
+    return promised === undefined || (own !== null && own.timeoutMs <= promised.timeoutMs && (promised.virtual || !own.virtual));
+  }
+
+  #writeLease(): void {
+    const text = `${Math.max(1, this.#lease.until)} ${this.#lease.gap}\n`;
+    if (this.#process.read("lease") !== text) this.#process.write("lease", text);
+  }
+
+  #uncover(id: string): void {
+    for (const name of [`${id}.cover`, `${id}.ended`]) this.#process.remove(name);
+  }
+
+  #endedFile({ id }: Task): string {
+    return join(this.#process.path, `${id}.ended`);
+  }
+
+  #inTurn(act: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(act);
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  #attempt(act: () => void): void {
+    try {
+      act();
+    } catch (error) {
+      this.#complain(error);
+    }
+  }
+
+  #clearFault(): void {
+    if (this.#fault !== "") this.#o.log.info("deadman-unstuck", {});
+    this.#fault = "";
+  }
+
+  #complain(error: unknown): void {
+    if (reasonOf(error) !== this.#fault) this.#o.log.warn("deadman-stuck", { why: reasonOf(error) });
+    this.#fault = reasonOf(error);
+  }
+}

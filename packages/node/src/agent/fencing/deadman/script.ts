@@ -1,0 +1,129 @@
+/** The shell scripts of the deadman. Their files and rules are in docs/internals/leases.md. */
+import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { uncoveredLine } from "../../workloads/runtime/guard.ts";
+import { livesFunction } from "../../workloads/runtime/processes.ts";
+
+/** An agent that works stops its singletons first. */
+const headStartMs = 300;
+/** The last second of K is for the way from the clock to the device. */
+const feedMsMax = stopMs - 1_000;
+
+/** The leading 1 keeps "08" from being read as octal. */
+const clockFunction = `clock() { read -r now _ </proc/uptime; now=$((\${now%.*} * 1000 + 1\${now#*.} * 10 - 1000)); }`;
+
+/** For the cover that was read last. A container's first process counts only while its parent, conmon, names the pid file. */
+const taskFunctions = `
+contained() {
+  inner= words=
+  [ -n "$pidfile" ] || return
+  read -r inner <"$pidfile"
+  lives "$inner" || return
+  read -r words <"/proc/$parent/cmdline"
+  case $words in *"$pidfile"*) ;; *) false ;; esac
+}
+group() { lives "$pid"; [ "\${born:-$start}" = "$start" ] && kill -s "$1" -- "-$pid"; }
+zombies() { ! grep -qE "[)] [^Z] [0-9]+ $pid " /proc/[0-9]*/stat 3>&-; }
+tree() {
+  [ -d "$1" ] || return
+  while read -r member; do found=1; [ "$member" -le 1 ] || kill -s "$2" "$member"; done <"$1/cgroup.procs"
+  for child in "$1"/*/; do tree "$child" "$2"; done
+}
+runs() {
+  found=
+  tree "$cgroup" 0
+  [ -n "$found" ] || lives "$pid" "$start" || contained || { [ -z "$cgroup" ] && group 0 && ! zombies; }
+}
+destroy() {
+  contained && kill -s KILL "$inner"
+  [ -n "$found" ] && echo 1 >"$cgroup/cgroup.kill" || { group KILL; tree "$cgroup" KILL; }
+}`;
+
+/**
+ * One pass over the covers. It sets `alive` if anything of them runs, and `ending` if that is being ended.
+ * Whatever touches the data disk runs in the background. Reading an environment can block too, so that waits for the last kill.
+ */
+const passFunction = `
+pass() {
+  alive= ending= patient= marks= asking=$next next=
+  for cover in *.cover; do
+    id=\${cover%.cover} pid=
+    [ -s "$cover" ] && command . "./$cover" && [ -n "$pid" ] || continue
+    if [ "$since" -gt "$lapsed" ] && [ "$until" -gt "$lapsed" ]; then runs && alive=1; continue; fi
+    [ -z "$mark" ] || marks="$marks -e AETHER_MARK=$mark"
+    runs || continue
+    alive=1 ending=1
+    if [ ! -e "$id.ended" ] && true >"$id.ended"; then
+      next="$next $id "
+      aside 'true >"$folder/stopping"'
+    fi
+    case $asking in *" $id "*) eval "$ask" ;; esac
+    clock
+    if [ "$now" -ge $((lapsed + ${killAfterMs})) ] || [ "$now" -ge $((noticed + grace)) ]; then destroy; else patient=1; fi
+  done
+  [ -n "$marks" ] && [ -z "$patient" ] || return
+  for file in $(exec 3>&-; printf '%s\\n' /proc/[0-9]*/environ | xargs grep -lF $marks); do
+    file=\${file%/*} alive=1 ending=1
+    kill -s KILL "\${file##*/}"
+  done
+}`;
+
+/**
+ * Runs in its folder, with the watchdog as $1 and its own cgroup as $2; both may be empty. It begins when it reads its pid and start time.
+ * `command` keeps a failure, such as that of a fork, from ending the shell. Opening the watchdog feeds it, and "V" lets closing disarm it.
+ * Where the kernel schedules by session, only the autogroup's priority puts it before the shims.
+ */
+export const deadmanScript = `device=$1 until=0 lapsed=0 noticed=0
+trap 'leaving=1' TERM INT
+trap '' HUP PIPE
+[ -z "$2" ] || echo 0 >"$2/cgroup.procs"
+echo -1000 >/proc/self/oom_score_adj
+echo -20 >/proc/self/autogroup
+read -r self || exit
+${clockFunction}
+${livesFunction}
+${taskFunctions}
+${passFunction}
+aside() { command eval "(exec 3>&-; $1) &"; }
+lapse() { [ "$1" -le "$lapsed" ] || lapsed=$1 noticed=$now; }
+feed() {
+  [ -n "$device" ] || return 0
+  broken=1
+  [ -n "$opened" ] || { [ -c "$device" ] || [ -p "$device" ] && command exec 3>"$device" && opened=1; } || return
+  printf "$1" >&3 && broken=
+}
+while [ -e lease ]; do
+  clock
+  if [ -z "$broken" ] && read -r renewed gap <lease; then until=$renewed; lapse "$gap"; fi
+  [ "$now" -lt $((until + ${headStartMs})) ] || lapse "$until"
+  [ "$lapsed" -ge "$until" ] && idle=1 || idle=$leaving
+  [ -z "$idle$ending" ] && [ "$noticed" != "$now" ] || pass
+  if [ -n "$idle" ] && [ -z "$alive" ]; then
+    ready=
+    true >ready || exit
+    pass
+    [ -n "$alive" ] || { feed V; true >pid; kill -s KILL 0; }
+  fi
+  clock
+  if [ "$now" -lt $((until + ${feedMsMax})) ] && feed .; then
+    [ -n "$ready" ] || { echo "$self" >ready && ready=1; }
+  else
+    ready=
+    true >ready
+  fi
+  [ -n "$ending$idle" ] && pause=0.1 || pause=0.5
+  command eval "sleep $pause 3>&-"
+done`;
+
+/**
+ * Runs in the process that becomes the program. It writes its cover and then looks for the deadman; a deadman that leaves withdraws
+ * `ready` and then looks for covers. So one of them sees the other. The subshell keeps its variables from the program.
+ */
+export const gateScript = (folder: string, id: string, cover: string, startsUntil: number): string => `(
+${clockFunction}
+${livesFunction}
+cd ${quoted(folder)} && clock && lives $$ &&
+printf '%s\\n' ${quoted(cover)}" since=$now start=$born pid=$$" >${quoted(`${id}.cover`)} &&
+read -r deadman <ready && lives $deadman && [ "$state" != T ] &&
+clock && [ "$now" -lt ${Math.floor(startsUntil)} ]
+) 2>/dev/null || { echo ${uncoveredLine} >&2; exit 1; }`;

@@ -1,0 +1,73 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { ToolError } from "../../workloads/runtime/tool.ts";
+import { findWatchdog } from "./watchdog.ts";
+
+const hardware = { identity: "iTCO_wdt", nowayout: "0", state: "inactive", timeout: "30" };
+const softdog = { ...hardware, identity: "Software Watchdog" };
+const server = {
+  setting: "auto",
+  devices: [hardware],
+  flags: "KEEPALIVEPING MAGICCLOSE SETTIMEOUT",
+  cpu: "flags\t\t: fpu vme",
+  namespace: "pid:[4026531836]",
+  detectVirt: 1 as number | null,
+};
+
+async function find(changes: Partial<typeof server>) {
+  const { setting, devices, flags, cpu, namespace, detectVirt } = { ...server, ...changes };
+  const root = mkdtempSync(join(tmpdir(), "aether-watchdog-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const put = (path: string, text: string): void => {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), `${text}\n`);
+  };
+  put("proc/cpuinfo", cpu);
+  put("proc/self/ns/net", "");
+  symlinkSync(namespace, join(root, "proc/self/ns/pid"));
+  for (const [at, attributes] of devices.entries()) {
+    put(`dev/watchdog${at}`, "");
+    for (const [name, value] of Object.entries(attributes)) put(`sys/class/watchdog/watchdog${at}/${name}`, value);
+  }
+  const seen = { wasOpened: false, why: "" };
+  const run = async (program: string, [option, seconds = "", device = ""]: readonly string[]): Promise<string> => {
+    if (program !== "wdctl") return detectVirt === 0 ? "" : Promise.reject(new ToolError(program, detectVirt));
+    seen.wasOpened = true;
+    if (option !== "--settimeout") return flags;
+    if (!flags.includes("SETTIMEOUT")) throw new ToolError("cannot set timeout", 1);
+    put(`sys/class/watchdog/${basename(device)}/timeout`, seconds);
+    return "";
+  };
+  const log = { info: () => undefined, warn: (_: string, { why }: Record<string, unknown>) => void (seen.why = String(why)) };
+  const watchdog = await findWatchdog(setting.replace(/^\//, `${root}/`), log, { root, run });
+  return { watchdog, ...seen };
+}
+
+it.each([
+  ["on a server", {}, 15_000, false],
+  ["with a fixed timeout", { flags: "MAGICCLOSE" }, 30_000, false],
+  ["beside softdog", { devices: [softdog, hardware] }, 15_000, false],
+  ["on an ARM board", { cpu: "Features\t: fp" }, 15_000, false],
+  ["on ARM without systemd", { cpu: "Features\t: fp", detectVirt: null }, 15_000, true],
+  ["that is softdog", { devices: [softdog] }, 15_000, true],
+  ["under a hypervisor", { cpu: "flags\t\t: fpu hypervisor" }, 15_000, true],
+  ["under a hypervisor that hides its flag", { detectVirt: 0 }, 15_000, true],
+  ["that is named in a container", { setting: "/dev/watchdog0", namespace: "pid:[4026532201]" }, 15_000, true],
+])("a watchdog %s", async (_, changes, timeoutMs, virtual) => {
+  expect((await find(changes)).watchdog).toMatchObject({ timeoutMs, virtual });
+});
+
+it.each([
+  [{ setting: "off" }, /^$/, false],
+  [{ namespace: "pid:[4026532201]" }, /^$/, false],
+  [{ setting: "/dev/watchdog7" }, /ENOENT/, false],
+  [{ setting: "/proc/cpuinfo" }, /does not describe it/, false],
+  [{ devices: [{ ...hardware, nowayout: "1" }] }, /cannot be disarmed/, false],
+  [{ devices: [{ ...hardware, state: "active" }] }, /in use/, false],
+  [{ flags: "SETTIMEOUT" }, /no magic close/, true],
+  [{ flags: "MAGICCLOSE", devices: [{ ...hardware, timeout: "1" }] }, /timeout is 1 s/, true],
+])("there is none with %j", async (changes, why, wasOpened) => {
+  expect(await find(changes)).toEqual({ watchdog: null, why: expect.stringMatching(why), wasOpened });
+});

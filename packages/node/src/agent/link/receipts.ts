@@ -1,0 +1,81 @@
+/** Which states the cluster has recorded. One frame is under way at a time, and it holds each thing's newest state. */
+import { agentFrameBytesMax, receiptsMax, type Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { Epoch } from "@aether/core/internal/kernel/view";
+import type { AgentPorts } from "../ports.ts";
+
+const statesBytesMax = agentFrameBytesMax - 1024;
+
+export class Receipts {
+  readonly #p: Pick<AgentPorts, "boot" | "clock">;
+  /** States as JSON, by thing. */
+  readonly #recorded = new Map<string, string>();
+  #sent: ReadonlyMap<string, string> | null = null;
+  /** Not recorded; they wait for {@link retry}, so that they neither spin nor hold up others. */
+  readonly #failed = new Set<string>();
+  #sequence = 0;
+  #generation = 0;
+  /** Recorded at least once in this generation, until that is complete. */
+  readonly #known = new Set<string>();
+  #completeIn = 0;
+
+  constructor(p: Pick<AgentPorts, "boot" | "clock">) {
+    this.#p = p;
+  }
+
+  /** The frame to send now, if any. */
+  next(epoch: Epoch, states: Readonly<Record<string, unknown>>): Frame<"receipts"> | null {
+    if (this.#sent !== null) return null;
+    if (epoch.generation !== this.#generation) for (const kept of [this.#recorded, this.#known]) kept.clear();
+    this.#generation = epoch.generation;
+    for (const thing of this.#recorded.keys()) if (!Object.hasOwn(states, thing)) this.#recorded.delete(thing);
+    const sent = new Map<string, string>();
+    let room = statesBytesMax;
+    for (const [thing, state] of Object.entries(states)) {
+      const text = JSON.stringify(state);
+      if (text === this.#recorded.get(thing) || this.#failed.has(thing)) continue;
+      const bytes = Buffer.byteLength(`"${thing}":${text},`);
+      if (bytes > room || sent.size === receiptsMax) continue;
+      room -= bytes;
+      sent.set(thing, text);
+      // If the answer is lost, nobody knows which of the two states the row has.
+      this.#recorded.delete(thing);
+    }
+    if (sent.size === 0) return null;
+    this.#sent = sent;
+    // The clock carries the sequence over a restart of the process.
+    this.#sequence = Math.max(this.#sequence + 1, Math.floor(this.#p.clock.now()));
+    const stamp = { epoch, boot: this.#p.boot, sequence: this.#sequence };
+    return { t: "receipts", stamp, states: Object.fromEntries([...sent.keys()].map((thing) => [thing, states[thing]])) };
+  }
+
+  recorded({ sequence, things }: Frame<"recorded">): void {
+    if (sequence !== this.#sequence) return;
+    if (this.#completeIn !== this.#generation) for (const thing of things) this.#known.add(thing);
+    for (const [thing, text] of this.#sent ?? []) {
+      if (things.includes(thing)) this.#recorded.set(thing, text);
+      else this.#failed.add(thing);
+    }
+    this.#sent = null;
+  }
+
+  retry(): void {
+    this.#failed.clear();
+  }
+
+  /** Sends the states of these things, or of all, again although they were recorded. */
+  forget(things: Iterable<string> = this.#recorded.keys()): void {
+    for (const thing of things) this.#recorded.delete(thing);
+  }
+
+  /** Whether each of them has had a state recorded in this generation, or that has been so before. */
+  isComplete(generation: number, things: readonly string[]): boolean {
+    if (things.every((thing) => generation === this.#generation && this.#known.has(thing))) this.#completeIn = generation;
+    return this.#completeIn === generation;
+  }
+
+  /** A new session knows nothing of the frame under way. */
+  restart(): void {
+    this.#sent = null;
+    this.retry();
+  }
+}

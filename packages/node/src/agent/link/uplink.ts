@@ -1,0 +1,180 @@
+/** Keeps one session alive: dials, greets, sends heartbeats, and goes to another member when they are not confirmed. */
+import {
+  parseMemberFrame,
+  type AgentFrame,
+  type Frame,
+  type Horizon,
+  type Link,
+  type MemberFrame,
+} from "@aether/core/internal/cluster/agent-protocol/frames";
+import { beatMs as usualBeatMs, confirmMs, timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
+import type { AgentIdentity, AgentPorts } from "../ports.ts";
+
+export interface UplinkOwner {
+  identity(): AgentIdentity;
+  addresses(): readonly string[];
+  /** `clusterId` is the member's. Of another cluster than the agent's, only `certificate` arrives. */
+  onFrame(frame: MemberFrame, clusterId: string): void;
+  /** Why the agent cannot follow its view, if so. */
+  fault(): string | undefined;
+  /** Whether something on the node ends with the lease. Default: yes. */
+  needsLease?(): boolean;
+  /** `leaseUntil` is of the last lease that it got, or 0. */
+  onConfirmed(leaseUntil: number, horizon?: Horizon): void;
+}
+
+/** Up to three times as long after rounds of failures: on a slow line, or at busy members, no attempt would finish otherwise. */
+const connectMs = 5_000;
+const hedgeMs = 750;
+const retryMsMax = 600_000;
+const pauseMs = { first: 500, max: 8_000 };
+
+export class Uplink {
+  /** The address of the session, once it has a view; and why the last one ended. */
+  member: string | null = null;
+  fault = "";
+  readonly #p: AgentPorts;
+  readonly #owner: UplinkOwner;
+  /** Several only while none of them is open. */
+  #links: readonly Link[] = [];
+  #leaseUntil = 0;
+  /** When the heartbeat that gave the lease was sent. */
+  #leasedAt = -Infinity;
+  #giveWayMs = 0;
+  #address = "";
+  /** Addresses that failed in this round, and how many whole rounds have. */
+  readonly #tried = new Set<string>();
+  #rounds = 0;
+  #beat = { n: 0, sentAt: 0 };
+  /** There is always exactly one timer. */
+  #cancel: () => void = () => undefined;
+
+  constructor(p: AgentPorts, owner: UplinkOwner) {
+    this.#p = p;
+    this.#owner = owner;
+  }
+
+  start(): void {
+    this.#after(0, () => this.#dial());
+  }
+
+  stop(): void {
+    this.#cancel();
+    for (const link of this.#links) link.close();
+    [this.#links, this.member] = [[], null];
+  }
+
+  /** Lost without a session. */
+  send(frame: AgentFrame): void {
+    if (this.member !== null) this.#links[0]?.send(JSON.stringify(frame));
+  }
+
+  /** Ends the session, and dials another member. */
+  drop(why: string, retryMs = 0): void {
+    if (this.#links.length === 0) return;
+    // The first rounds tell the story; after them only a new cause is worth a line.
+    if (this.#rounds < 2 || (this.#rounds % 32 === 0 && why !== this.fault))
+      this.#p.log.warn("no-session", { member: this.#address, why });
+    const waitMs = this.member === null ? 0 : this.#waitForOthersMs();
+    this.stop();
+    this.fault = why;
+    this.#tried.add(this.#address);
+    // Another address may lead to another answer: a wait that was asked for begins when all have been tried.
+    const askedMs = this.#rounds > 1 ? Math.min(retryMs, retryMsMax) : 0;
+    this.#after(waitMs + this.#p.random() * Math.max(askedMs, Math.min(pauseMs.max, pauseMs.first * 2 ** this.#rounds)), () =>
+      this.#dial(),
+    );
+  }
+
+  /**
+   * Members greet only some hundred agents a second. Those whose work ends with the lease go first, and the others in the order in which
+   * their leases end. If all of these waited alike, the members would idle meanwhile, and then greet them in random order.
+   */
+  #waitForOthersMs(): number {
+    if (this.#owner.needsLease?.() !== false) return 0;
+    const freshness = 1 - (this.#p.clock.now() - this.#leasedAt) / usualBeatMs;
+    return Math.max(0, freshness) * this.#giveWayMs;
+  }
+
+  #dial(): void {
+    const all = this.#owner.addresses();
+    if (all.every((address) => this.#tried.has(address))) {
+      this.#tried.clear();
+      this.#rounds += 1;
+    }
+    this.#beat = { n: 0, sentAt: 0 };
+    this.#attempt();
+  }
+
+  /** With the lease about to end there is no time to wait for a dead address: more are dialled beside it, and the first to answer wins. */
+  #attempt(): void {
+    const left = this.#owner.addresses().filter((address) => !this.#tried.has(address));
+    const address = (this.#address = left[Math.floor(this.#p.random() * left.length)] ?? "");
+    this.#tried.add(address);
+    const leaseLeftMs = this.#leaseUntil - this.#p.clock.now();
+    if (left.length > 1 && leaseLeftMs > 0)
+      this.#after(Math.min(connectMs, Math.max(hedgeMs, leaseLeftMs - connectMs)), () => this.#attempt());
+    else this.#expect(connectMs * Math.min(3, Math.max(1, this.#rounds)), "no connection");
+    const { level, version, boot } = this.#p;
+    let clusterId = "";
+    const link = this.#p.dial(address, this.#owner.identity(), {
+      onOpen: (id) => {
+        for (const other of this.#links) if (other !== link) other.close();
+        [clusterId, this.#address, this.#links] = [id, address, [link]];
+        this.#expect(confirmMs, "no view");
+        const scale = timeScale === 1 ? {} : { timeScale };
+        link.send(JSON.stringify({ t: "hello", level, version, boot, ...scale } satisfies AgentFrame));
+      },
+      onFrame: (text) => this.#receive(text, clusterId),
+      onClose: (why) => {
+        if (this.#links.length > 1) this.#links = this.#links.filter((other) => other !== link);
+        else this.drop(why);
+      },
+    });
+    this.#links = [...this.#links, link];
+  }
+
+  #receive(text: string, clusterId: string): void {
+    const frame = parseMemberFrame(text);
+    if (frame === "unknown") return;
+    if (frame === "malformed") return this.drop("the member sent a malformed frame");
+    const isOwn = clusterId === this.#owner.identity().clusterId;
+    if (isOwn || frame.t === "certificate") this.#owner.onFrame(frame, clusterId);
+    if (frame.t === "refused")
+      return this.drop(frame.hint === "" ? frame.message : `${frame.message}; ${frame.hint}`, frame.retryMs);
+    if (!isOwn || this.#links.length === 0) return;
+    if (frame.t === "view" && this.member === null) {
+      this.member = this.#address;
+      this.#p.log.info("session", { member: this.#address, ...frame.epoch });
+      this.#sendBeat();
+    }
+    if (frame.t === "confirmed" && this.member !== null && frame.n === this.#beat.n) this.#confirmed(frame);
+  }
+
+  #sendBeat(): void {
+    const n = this.#beat.n + 1;
+    this.#beat = { n, sentAt: this.#p.clock.now() };
+    this.#expect(confirmMs, "no confirmation by the leader");
+    this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#p.telemetry() : undefined, fault: this.#owner.fault() });
+  }
+
+  #confirmed({ lease, leaseMs, beatMs, giveWayMs = 0, horizon }: Frame<"confirmed">): void {
+    const { n, sentAt } = this.#beat;
+    this.#tried.clear();
+    [this.#rounds, this.#giveWayMs] = [0, giveWayMs];
+    // Agents that came at once must not stay in step.
+    const nextAt = sentAt + (n === 1 ? this.#p.random() : 1) * beatMs;
+    this.#after(Math.max(0, nextAt - this.#p.clock.now()), () => this.#sendBeat());
+    if (lease) [this.#leasedAt, this.#leaseUntil] = [sentAt, sentAt + leaseMs];
+    this.#owner.onConfirmed(this.#leaseUntil, horizon);
+  }
+
+  #expect(ms: number, lack: string): void {
+    this.#after(ms, () => this.drop(`${lack} within ${ms / 1_000} s`));
+  }
+
+  #after(ms: number, f: () => void): void {
+    this.#cancel();
+    this.#cancel = this.#p.clock.after(ms, f);
+  }
+}

@@ -1,0 +1,40 @@
+/** The agent's view: how frames change it, and what the agent itself reads in it. */
+import { isDeepStrictEqual } from "node:util";
+import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { OwnView } from "@aether/core/internal/cluster/agent/view";
+import type { Orders, View } from "../ports.ts";
+
+export const emptyView: View = { epoch: { generation: 0, index: 0 }, things: {}, refused: [] };
+
+export function nextView(before: View, frame: Frame<"view">): View {
+  const refused = Object.keys(frame.refused);
+  const replaced = new Set([...frame.removed, ...Object.keys(frame.things)]);
+  const stays = (thing: string): boolean => (frame.whole ? Object.hasOwn(frame.refused, thing) : !replaced.has(thing));
+  return {
+    epoch: { generation: frame.epoch.generation, index: frame.epoch.index },
+    things: { ...Object.fromEntries(Object.entries(before.things).filter(([thing]) => stays(thing))), ...frame.things },
+    refused: [...new Set([...before.refused.filter(stays), ...refused])].toSorted(),
+    ...(frame.level >= 6 && { level: frame.level }),
+  };
+}
+
+export const changedThings = (before: View, after: View): readonly string[] =>
+  before === after
+    ? []
+    : Object.keys(after.things).filter((thing) => !isDeepStrictEqual(before.things[thing], after.things[thing]));
+
+export const ownView = (view: View, name: string): OwnView | undefined => view.things[`agent/${name}`] as OwnView | undefined;
+
+/** The addresses that a person has named, and the members' agent ports. A member that was named by its API port counts once. */
+export function dialAddresses(named: readonly string[], { things }: View): readonly string[] {
+  const members = Object.entries(things).flatMap(([thing, value]) =>
+    thing.startsWith("node/") ? [value as { readonly address: string; readonly agentAddresses: readonly string[] }] : [],
+  );
+  const others = named.filter((one) => members.every(({ address }) => address !== one));
+  return [...new Set([...others, ...members.flatMap(({ agentAddresses }) => agentAddresses)])];
+}
+
+export function ordersOf(view: View, name: string, leaseUntil: number): Orders {
+  const generation = view.things["generation/current"] as { readonly settled: boolean } | undefined;
+  return { view, carries: ownView(view, name)?.carries === true, settled: generation?.settled === true, leaseUntil };
+}

@@ -1,0 +1,101 @@
+/** The agent's side of its machine: it says which system runs on which hardware, and boots the installer when it is told to. */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { machineFilePath, type MachineFile } from "@aether/core/internal/metal/install-protocol/calls";
+import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
+import type { MachineReport, MachineView } from "@aether/core/internal/metal/install-protocol/installed";
+import type { Orders } from "../../ports.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { BoxControl } from "./box-control.ts";
+import type { BoxOptions } from "./with-box.ts";
+
+/** It only reads. */
+export interface BoxReader {
+  readonly root: string;
+  readonly inspect: (root: string) => Promise<MachineInventory>;
+}
+
+/** The last order that was obeyed, and by which boot. */
+interface Obeyed {
+  readonly order: string;
+  readonly boot: string | null;
+}
+
+const obeyedFile = "installer-order.json";
+
+export class MachineReporter {
+  readonly #o: BoxOptions;
+  readonly #control: BoxControl;
+  readonly #reader: BoxReader;
+  #thing: string | undefined;
+  #inspection = "";
+  #order = "";
+  #seen: MachineReport | undefined;
+  #orderFault: string | null = null;
+
+  constructor(o: BoxOptions, control: BoxControl, reader: BoxReader) {
+    [this.#o, this.#control, this.#reader] = [o, control, reader];
+  }
+
+  get states(): Readonly<Record<string, MachineReport>> {
+    if (this.#thing === undefined || this.#seen === undefined) return {};
+    return { [this.#thing]: { ...this.#seen, fault: (this.#orderFault ?? this.#seen.fault)?.slice(0, 500) ?? null } };
+  }
+
+  obey({ view, settled }: Orders): void {
+    this.#thing = Object.keys(view.things).find((thing) => thing.startsWith("machine/"));
+    if (this.#thing === undefined) return void (this.#inspection = "");
+    const machine = view.things[this.#thing] as MachineView;
+    const inspection = `${this.#thing}/${machine.inspection}`;
+    if (inspection !== this.#inspection) void this.#inspect(inspection);
+    const order = machine.order === null || !settled ? "" : `${this.#thing}/${machine.order.id}`;
+    if (order === this.#order) return;
+    [this.#order, this.#orderFault] = [order, null];
+    if (order === "") return;
+    this.#bootInstaller(order, machine.order?.boot ?? null).catch((error: unknown) => {
+      if (order === this.#order) this.#orderFault = reasonOf(error);
+      this.#o.onChange();
+    });
+  }
+
+  /** Until it has read anew it says nothing, so that no old facts pass for the answer. */
+  async #inspect(inspection: string): Promise<void> {
+    [this.#inspection, this.#seen] = [inspection, undefined];
+    const { root, inspect } = this.#reader;
+    const [file, facts] = await Promise.allSettled([readMachineFile(root), inspect(root)]);
+    if (inspection !== this.#inspection) return;
+    const installed = file.status === "fulfilled" ? file.value : null;
+    const failed = [file, facts].find((one) => one.status === "rejected");
+    this.#seen = {
+      plan: installed?.plan ?? null,
+      system: installed?.system ?? null,
+      facts: facts.status === "fulfilled" ? facts.value : null,
+      fault: failed === undefined ? null : reasonOf(failed.reason),
+    };
+    this.#o.onChange();
+  }
+
+  /** A box whose firmware ignores the choice must not reboot for ever. */
+  async #bootInstaller(order: string, boot: string | null): Promise<void> {
+    const { bootId, folder, log } = this.#o;
+    if (this.#control.refusal !== null) throw new Error(this.#control.refusal);
+    const obeyed = await folder.read<Obeyed>(obeyedFile);
+    const hasRebooted = obeyed?.order === order && (bootId === null || obeyed.boot !== bootId);
+    if (hasRebooted || (boot !== null && boot !== bootId))
+      throw new Error("it has booted its system since the order, and not the installer");
+    await folder.save(obeyedFile, { order, boot: bootId } satisfies Obeyed);
+    if (order !== this.#order) return;
+    log.warn("booting-installer", { order });
+    await this.#control.reboot("installer");
+  }
+}
+
+async function readMachineFile(root: string): Promise<MachineFile | null> {
+  try {
+    const file = JSON.parse(await readFile(join(root, machineFilePath), "utf8")) as Partial<MachineFile> | null;
+    if (typeof file?.plan === "string" && typeof file.system === "string") return file as MachineFile;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+  }
+  throw new Error(`${machineFilePath} is damaged or cannot be read`);
+}

@@ -1,0 +1,38 @@
+/** The agent's side of `aether reboot start` (docs/internals/reboots.md). */
+import type { RebootReport } from "@aether/core/internal/maintenance/reboot/commands";
+import type { RebootView } from "@aether/core/internal/maintenance/reboot/view";
+import type { Orders } from "../../ports.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { BoxControl } from "./box-control.ts";
+import type { BoxOptions } from "./with-box.ts";
+
+export class Rebooter {
+  readonly #o: BoxOptions;
+  readonly #control: BoxControl;
+  #report: RebootReport | undefined;
+  #obeyed = "";
+
+  constructor(o: BoxOptions, control: BoxControl) {
+    [this.#o, this.#control] = [o, control];
+  }
+
+  get states(): Readonly<Record<string, RebootReport>> {
+    return this.#report === undefined ? {} : { [`node-reboot/${this.#o.node}`]: this.#report };
+  }
+
+  obey({ view, carries, settled }: Orders): void {
+    const { node, bootId, log, onChange } = this.#o;
+    const order = view.things[`node-reboot/${node}`] as RebootView | undefined;
+    if (order === undefined) return void (this.#report = undefined);
+    const { reboot, boot } = order;
+    const refusal = bootId === null ? "its kernel tells no boot id" : this.#control.refusal;
+    if (this.#report?.reboot !== reboot) this.#report = { reboot, refusal };
+    if (refusal !== null || boot !== bootId || carries || !settled || this.#obeyed === reboot) return;
+    this.#obeyed = reboot;
+    log.warn("rebooting", { reboot });
+    this.#control.reboot("system").catch((error: unknown) => {
+      if (this.#report?.reboot === reboot) this.#report = { reboot, refusal: reasonOf(error).slice(0, 500) };
+      onChange();
+    });
+  }
+}

@@ -1,0 +1,145 @@
+/** A backup of one volume. What its tags mean is in docs/internals/volume-backups.md. */
+import type { Consistency } from "@aether/core/internal/storage/job/shapes";
+import { noData, type Disk } from "../drivers/content.ts";
+import { FolderContent, isFolder } from "../drivers/folder-content.ts";
+import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { betweenHooks } from "./hooks.ts";
+import { diskFile, hostOf, type Job } from "./job.ts";
+import { Omissions } from "./omissions.ts";
+import { countOf, messageOf, shortId } from "./restic-output.ts";
+import { isIncomplete, lacksRepository, type Restic } from "./restic.ts";
+import { listed, listIfThere } from "./repository.ts";
+import { takeSnapshot } from "./snapshots.ts";
+
+/** No operator's snapshot has a dot. With the same path each time, restic reads only the files that have changed. */
+export const backupSnapshot = "aether.backup";
+
+export async function backUp(job: Job): Promise<void> {
+  const { volume, scheduled } = job.order;
+  const [driver, restic, notes] = [await job.driver(), await job.restic(), await job.notes()];
+  if (!(await driver.has(volume))) throw noData(volume);
+  if (job.isResumed) await forgetAttempts(job, restic);
+  if (scheduled === true && (await notes.values("began")).includes("empty")) await refuseOverEarlier(job, restic);
+  await readAndStore(job, driver, restic);
+  await notes.set("began", null);
+}
+
+/** After a loss the new volume's backup would be the newest, which a restore takes, and the rules would remove the good ones for it. */
+async function refuseOverEarlier(job: Job, restic: Restic): Promise<void> {
+  const { volume, tenant } = job.order;
+  const earlier = await listIfThere(restic, "--host", hostOf(volume, tenant));
+  if (earlier.every(({ tags }) => tags.has("empty"))) return;
+  job.outcome.backups = listed(earlier);
+  throw new Error(
+    `${volume} began empty, and the repository has backups of an earlier one, so the schedule waits; ` +
+      `to get that data back: aether volume restore ${volume}; to go on with the new: aether volume backup ${volume}`,
+  );
+}
+
+async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
+  const { volume, sizeBytes, policy } = job.order;
+  const isStopped = job.writer() === undefined;
+  if (driver instanceof FolderContent && (isStopped || policy.method !== "snapshot")) {
+    if (!isStopped && job.order.tenant !== null && !job.order.machine && process.getuid?.() !== 0)
+      throw new Error('the live files of a tenant need an agent that runs as root; write method = "snapshot"');
+    const stopWatching = isStopped ? job.restartOnWriter() : undefined;
+    const disk = await driver.attach(volume, sizeBytes, "folder");
+    return betweenHooks(job, (isPrepared) =>
+      store(job, restic, disk, isStopped ? "stopped" : isPrepared ? "hook" : "none"),
+    ).finally(stopWatching);
+  }
+  try {
+    const consistency = await takeSnapshot(job, backupSnapshot);
+    const opened = await driver.openSnapshot(volume, backupSnapshot, job.withRoom);
+    try {
+      await store(job, restic, opened, consistency);
+    } finally {
+      await opened.close();
+    }
+  } finally {
+    await driver.deleteSnapshot(volume, backupSnapshot);
+  }
+}
+
+async function store(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
+  const location = job.order.policy.repository?.location ?? "";
+  try {
+    await upload(job, restic, disk, consistency);
+  } catch (error) {
+    if (!lacksRepository(error)) throw error;
+    const refresh = `aether volume backups ${job.order.volume} --refresh`;
+    if (!job.order.mayInit)
+      throw new Error(`the repository ${location} is gone; mount it, or to begin anew: ${refresh}`, { cause: error });
+    if (location.startsWith("/") && !(await isFolder(location)))
+      throw new Error(`this node has no folder ${location}; make or mount it there`, { cause: error });
+    job.say({ step: "making the repository" });
+    await restic.run(["init"]);
+    await upload(job, restic, disk, consistency);
+  }
+}
+
+async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
+  const { volume, tenant, cluster, machine } = job.order;
+  const isLive = consistency === "hook" || consistency === "none";
+  const { words, through, root } = await sourceOf(disk, isLive && tenant !== null && !machine ? inFolderWithoutLinks : inFolder);
+  const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
+  let summary = messageOf("");
+  const onLine = (line: string): void => {
+    const message = messageOf(line);
+    if (message["message_type"] === "summary") summary = message;
+    else if (message["message_type"] === "status")
+      job.say({ step: "backing up", doneBytes: countOf(message["bytes_done"]), totalBytes: countOf(message["total_bytes"]) });
+  };
+  const omissions = new Omissions();
+  async function forget(fault: unknown): Promise<never> {
+    await forgetAttempts(job, restic);
+    throw fault;
+  }
+  job.say({ step: "backing up" });
+  await restic
+    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], {
+      through,
+      onLine,
+      onErrorLine: omissions.take,
+    })
+    .catch(async (error: unknown) => {
+      const first = await omissions.gravest(disk.path);
+      const fault = first && new Error(`${first.text}; check its owner and mode, or run the agent as root`, { cause: error });
+      if (!isIncomplete(error)) throw fault !== null && String(error).includes("snapshot is empty") ? fault : error;
+      // Files that a running program has deleted meanwhile are no loss.
+      if (!isLive || first?.isDeleted !== true) await forget(fault ?? error);
+    });
+  await job.refuseIfMoved().catch(forget);
+  const id = shortId(summary["snapshot_id"]);
+  if (id === undefined) throw new Error("restic has named no backup");
+  const [bytes, addedBytes] = [countOf(summary["total_bytes_processed"]), countOf(summary["data_added"])];
+  job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && { root }) };
+}
+
+const inFolder = 'cd -- "$0" && exec "$@"';
+/** restic opens files by their paths. An instance that replaces a folder by a link meanwhile would lead it to the node's files. */
+const inFolderWithoutLinks = `exec unshare --mount --propagation slave sh -c '
+  if mount --bind -o nosymfollow -- "$0" "$0" && findmnt -no OPTIONS -T "$0" | grep -q nosymfollow; then ${inFolder}; fi
+  echo "Fatal: the live files of a tenant need Linux 5.10 and util-linux 2.38; write method = \\"snapshot\\"" >&2; exit 1' "$0" "$@"`;
+/** Not a pipe: restic would take the writer's death for the end of the data. */
+const fromFile = 'exec "$@" <"$0"';
+
+/** restic stores neither the owner and mode of ".", nor a folder with nothing in it. */
+async function sourceOf({ type, path }: Disk, enter: string) {
+  if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], through: [fromFile, path] as const };
+  const test = ["-maxdepth", "0", "-printf", "%U:%G:%m", "-empty", "-printf", " empty"];
+  const [root = "", empty] = (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })).split(" ");
+  return empty === undefined
+    ? { words: ["--tag", `root=${root}`, "."], through: [enter, path] as const, root }
+    : {
+        words: ["--tag", `root=${root}`, "--tag", "empty=true", "--stdin", "--stdin-filename", "empty"],
+        through: [fromFile, "/proc/version"] as const,
+      };
+}
+
+/** So a job leaves at most one backup, and only one that it has reported. */
+async function forgetAttempts(job: Job, restic: Restic): Promise<void> {
+  const left = await listIfThere(restic, "--tag", `job=${job.id}`);
+  if (left.length > 0) await restic.run(["forget", ...left.map(({ id }) => id)]);
+}

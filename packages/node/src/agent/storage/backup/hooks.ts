@@ -1,0 +1,62 @@
+/** The commands that run inside the instance before and after a snapshot or backup. */
+import { addAbortListener } from "node:events";
+import { appendFile } from "node:fs/promises";
+import { finished } from "node:stream/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import { fillCommand } from "../../workloads/runtime/references.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { Job } from "./job.ts";
+
+const loggedCharsMax = 4_096;
+
+/** `work` learns whether the first hook has run. The second one runs whatever happens, and its fault does not undo the work. */
+export async function betweenHooks(job: Job, work: (isPrepared: boolean) => Promise<void>): Promise<void> {
+  const { before, after } = job.order.policy;
+  if (job.writer() === undefined) return work(false);
+  if (after !== undefined) await job.oweHook(true);
+  try {
+    if (before !== undefined) await runHook(job, "before", before, job.signal);
+    await work(before !== undefined);
+  } finally {
+    if (after !== undefined) await runAfterHook(job);
+  }
+}
+
+export async function runAfterHook(job: Job): Promise<void> {
+  const { after } = job.order.policy;
+  if (after !== undefined && job.writer() !== undefined)
+    await runHook(job, "after", after).catch((error: unknown) => (job.outcome.fault = reasonOf(error)));
+  await job.oweHook(false);
+}
+
+/** What it prints may hold a secret, so that goes only to the instance's log. */
+async function runHook(job: Job, name: string, command: readonly string[], signal?: AbortSignal): Promise<void> {
+  const [task, { hookTimeoutMs }] = [job.writer(), job.order.policy];
+  job.say({ step: `running the ${name} hook` });
+  const execution = await job
+    .exec(task?.id ?? "", { command: task ? fillCommand(task, command) : command })
+    .catch((error: unknown) => {
+      throw new Error(`the ${name} hook cannot run: ${reasonOf(error)}`);
+    });
+  let printed = "";
+  const outputs = [execution.stdout, execution.stderr];
+  execution.stdin.end();
+  for (const output of outputs)
+    output.on("data", (chunk: Buffer) => (printed = (printed + chunk.toString()).slice(-loggedCharsMax)));
+  const late = AbortSignal.timeout(hookTimeoutMs);
+  const over = Promise.withResolvers<null>();
+  const listener = addAbortListener(AbortSignal.any([late, ...(signal ? [signal] : [])]), () => {
+    execution.kill();
+    over.resolve(null);
+  });
+  const code = await Promise.race([execution.exited, over.promise]).finally(() => listener[Symbol.dispose]());
+  signal?.throwIfAborted();
+  if (code === 0) return;
+  await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(200)]);
+  const log = job.logFile(task?.id ?? "");
+  if (log !== undefined && printed !== "")
+    await appendFile(log, `aether: the ${name} hook printed: ${printed.trimEnd()}\n`).catch(() => undefined);
+  const why = late.aborted ? `took more than ${spanText(hookTimeoutMs)}; raise hook_timeout` : `exited with code ${code}`;
+  throw new Error(`the ${name} hook ${why}; its output is in: aether logs ${task?.workload}.${task?.slot}`);
+}

@@ -1,0 +1,271 @@
+/** Carries out one job, and remembers on disk what the next agent must know of it. */
+import { EventEmitter, once } from "node:events";
+import { mkdir } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import type { Epoch } from "@aether/core/internal/kernel/view";
+import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/internal/storage/job/limits";
+import type { JobReport, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
+import type { AgentFolder } from "../../folder.ts";
+import type { AgentPorts } from "../../ports.ts";
+import { locateVolume } from "../volumes/volumes.ts";
+import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
+import { DataNotes } from "../drivers/data-notes.ts";
+import { claimEpoch, refuseOlder } from "../drivers/epoch-mark.ts";
+import { replicaFolder, volumeFolder } from "../drivers/folder.ts";
+import { notePromotion } from "../drivers/promotion-note.ts";
+import { makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
+import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import type { DiskDriver, Task } from "../../workloads/runtime/runtime.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { Slots } from "../../workloads/tasks/slots.ts";
+import { volumeIdsOf } from "../../workloads/tasks/view.ts";
+import { backUp, backupSnapshot } from "./backup.ts";
+import { runAfterHook } from "./hooks.ts";
+import type { Instances, Job } from "./job.ts";
+import { list, verify } from "./repository.ts";
+import { Restic } from "./restic.ts";
+import { restore } from "./restore.ts";
+import { roomIn, whileRoomLasts } from "./room.ts";
+import { secretOf } from "./secrets.ts";
+import { rollBack, snapshot } from "./snapshots.ts";
+
+export interface JobPorts extends Instances, Pick<AgentPorts, "log"> {
+  readonly folder: AgentFolder;
+  readonly driver: (storage: Storage) => Promise<DiskDriver>;
+  readonly tasks: () => readonly Task[];
+  readonly fetchSecrets?: FetchSecrets;
+  readonly onChange: () => void;
+}
+
+export interface JobRecord {
+  readonly order: JobOrder;
+  readonly owesHook: boolean;
+  readonly outcome: Outcome | null;
+}
+
+type State = { readonly progress: Progress } | { readonly staged: true } | { readonly outcome: Outcome };
+
+export const jobsFolder = "volume-jobs";
+
+/** Not of the whole job: a large volume behind a slow link could never be restored. */
+const stalledMsMax = 24 * 3_600_000;
+/** Each report is an entry of the log. The first ones come sooner. */
+const [progressMs, progressMsMax] = [1_000, 30_000];
+const restartsMax = 3;
+const writerStarted = new Error("the instance keeps starting while its data is read");
+
+export class JobRunner {
+  readonly #p: JobPorts;
+  readonly #id: string;
+  readonly #ending = new AbortController();
+  readonly #changes = new EventEmitter();
+  #order: JobOrder;
+  #record: JobRecord | null;
+  /** Of the node's view. */
+  #epoch: Epoch = { generation: 0, index: 0 };
+  #state: State | null = null;
+  #said = { first: performance.now(), last: 0 };
+  #isClosed = false;
+
+  constructor(ports: JobPorts, id: string, order: JobOrder, record: JobRecord | null) {
+    [this.#p, this.#id, this.#order, this.#record] = [ports, id, order, record];
+  }
+
+  get report(): JobReport | null {
+    return this.#state && { index: this.#order.index, ...this.#state };
+  }
+
+  /** Also when a task has come or gone. Undefined: the job has left the view. */
+  obey(order: JobOrder | undefined, epoch: Epoch): void {
+    [this.#order, this.#epoch] = [order ?? this.#order, epoch];
+    if (order === undefined || order.cancelling) this.#ending.abort(new Error("it was cancelled"));
+    this.#changes.emit("change");
+  }
+
+  /** The next agent begins it anew. */
+  close(): void {
+    this.#isClosed = true;
+    this.#ending.abort(new Error("the agent is stopping"));
+  }
+
+  /** Never rejects. */
+  async run(slots: Slots): Promise<void> {
+    const outcome = this.#record?.outcome ?? (await this.#inTurn(slots));
+    if (this.#isClosed && outcome.fault !== undefined) return;
+    // On a full disk the report matters more than the record.
+    await this.#save({ outcome }).catch(() => undefined);
+    this.#set({ outcome });
+    if (outcome.fault !== undefined) this.#p.log.warn("volume-job-failed", { job: this.#id, why: outcome.fault });
+  }
+
+  /** Only backups and verifications wait for a slot. */
+  async #inTurn(slots: Slots): Promise<Outcome> {
+    const { signal } = this.#ending;
+    if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
+      return this.#attempts();
+    const done: Outcome[] = [];
+    const waiting = setTimeout(() => this.#say({ step: "waiting for other jobs of this node" }), 0);
+    await slots.run(async () => {
+      clearTimeout(waiting);
+      done.push(await this.#attempts());
+    }, signal);
+    clearTimeout(waiting);
+    return done[0] ?? this.#attempts();
+  }
+
+  async #attempts(): Promise<Outcome> {
+    for (let restarts = 0; ; restarts++) {
+      const outcome = await this.#attempt();
+      if (outcome.fault !== writerStarted.message || restarts === restartsMax) return outcome;
+    }
+  }
+
+  async #attempt(): Promise<Outcome> {
+    const restart = new AbortController();
+    const late = setTimeout(() => restart.abort(new Error("it has made no progress for 24 hours")), stalledMsMax).unref();
+    const job = this.#jobOf(restart, late);
+    try {
+      if (this.#record?.owesHook === true) await runAfterHook(job);
+      delete job.outcome.fault;
+      // This also clears the drafts of an attempt that no other will follow.
+      if (job.signal.aborted && job.isResumed && !["verify", "list"].includes(job.order.task.kind))
+        await (await job.driver()).deleteSnapshot(job.order.volume, backupSnapshot);
+      job.signal.throwIfAborted();
+      await this.#save({});
+      await carryOut(job);
+      // The node may have held the replica.
+      if (job.order.task.kind === "restore") await removeTree(replicaFolder(volumeFolder(this.#p.folder.path, job.order.volume)));
+    } catch (error) {
+      const fault = reasonOf(job.signal.aborted ? job.signal.reason : error);
+      job.outcome.fault =
+        job.outcome.fault === undefined || restart.signal.aborted ? fault : `${fault}; also ${job.outcome.fault}`;
+    }
+    clearTimeout(late);
+    if (["snapshot", "remove-snapshot", "rollback"].includes(job.order.task.kind))
+      await noteSnapshots(job).catch(() => undefined);
+    await removeTree(runPath(this.#place)).catch(() => undefined);
+    const { fault } = job.outcome;
+    return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };
+  }
+
+  #jobOf(restart: AbortController, late: NodeJS.Timeout): Job {
+    let doneBytes = 0;
+    const [p, order, signal] = [this.#p, this.#order, AbortSignal.any([this.#ending.signal, restart.signal])];
+    return {
+      ...p,
+      id: this.#id,
+      order,
+      signal,
+      isResumed: this.#record !== null,
+      outcome: {},
+      driver: () => p.driver(order),
+      notes: async () => new DataNotes(await this.#locate()),
+      withRoom: async (work) => {
+        const { disks, place } = await this.#locate();
+        const measure = () => disks.poolRoom?.() ?? roomIn(dirname(place));
+        return whileRoomLasts(measure, (full) => work(AbortSignal.any([signal, full])));
+      },
+      restic: (own = signal) =>
+        Restic.open({
+          repository: order.policy.repository ?? { location: "" },
+          secret: (reference) =>
+            secretOf({ dataDir: p.folder.path, fetchSecrets: p.fetchSecrets, tenant: order.tenant, signal }, reference),
+          runFolder: makeRunFolder(this.#place),
+          cacheFolder: join(p.folder.path, "restic-cache"),
+          signal: own,
+          onLocked: () => this.#say({ step: "waiting for another user's lock on the repository" }),
+        }),
+      writer: () => this.#writer,
+      say: (progress) => {
+        if ((progress.doneBytes ?? 0) > doneBytes) late.refresh();
+        doneBytes = Math.max(doneBytes, progress.doneBytes ?? 0);
+        this.#say(progress);
+      },
+      oweHook: (owesHook) => this.#save({ owesHook }),
+      restartOnWriter: () => {
+        const look = (): void => (this.#writer === undefined ? undefined : restart.abort(writerStarted));
+        this.#changes.on("change", look);
+        return () => void this.#changes.off("change", look);
+      },
+      refuseIfMoved: () => this.#refuseIfMoved(),
+      awaitSwap: () => this.#awaitSwap(signal),
+    };
+  }
+
+  async #awaitSwap(signal: AbortSignal): Promise<void> {
+    if (this.#order.swap === null) this.#set({ staged: true });
+    while (this.#order.swap === null || this.#writer !== undefined) await once(this.#changes, "change", { signal });
+    const { swap } = this.#order;
+    const { place, files } = await this.#locate();
+    await claimEpoch(place, swap, files);
+    if (this.#order.task.kind === "restore" && !isShared(this.#order.driver))
+      await notePromotion(this.#p.folder.path, this.#order.volume, swap);
+    signal.throwIfAborted();
+  }
+
+  async #refuseIfMoved(): Promise<void> {
+    if (!isShared(this.#order.driver)) return;
+    const { place, files } = await this.#locate();
+    await refuseOlder(place, this.#epoch, files);
+  }
+
+  #locate() {
+    return locateVolume({ runtimes: this.#p, dataDir: this.#p.folder.path }, this.#order.volume, this.#order);
+  }
+
+  get #writer(): Task | undefined {
+    return this.#p.tasks().find((task) => volumeIdsOf(task).includes(this.#order.volume));
+  }
+
+  get #place(): { readonly folder: string } {
+    return { folder: join(this.#p.folder.path, jobsFolder, this.#id) };
+  }
+
+  #say(progress: Progress): void {
+    const [now, { first, last }] = [performance.now(), this.#said];
+    const isSameStep = this.#state !== null && "progress" in this.#state && this.#state.progress.step === progress.step;
+    if (isSameStep && now - last < Math.min(progressMsMax, Math.max(progressMs, (now - first) / 10))) return;
+    this.#said = { first, last: now };
+    this.#set({ progress });
+  }
+
+  #set(state: State): void {
+    this.#state = state;
+    this.#p.onChange();
+  }
+
+  async #save(changes: Partial<JobRecord>): Promise<void> {
+    this.#record = { order: this.#order, owesHook: false, outcome: null, ...this.#record, ...changes };
+    await mkdir(join(this.#p.folder.path, jobsFolder), { recursive: true, mode: 0o700 });
+    await this.#p.folder.save(join(jobsFolder, `${this.#id}.json`), this.#record);
+  }
+}
+
+async function carryOut(job: Job): Promise<void> {
+  const { task, volume } = job.order;
+  switch (task.kind) {
+    case "snapshot":
+      return snapshot(job, task.name);
+    case "remove-snapshot":
+      return (await job.driver()).deleteSnapshot(volume, task.name);
+    case "rollback":
+      return rollBack(job, task.name);
+    case "backup":
+      return backUp(job);
+    case "verify":
+      return verify(job, task.upkeep === true);
+    case "list":
+      return list(job, task.from);
+    case "restore":
+      return restore(job, task.from, task.backup);
+    default:
+      throw new Error("this agent does not know such a job; upgrade it");
+  }
+}
+
+async function noteSnapshots(job: Job): Promise<void> {
+  const names = (await (await job.driver()).listSnapshots(job.order.volume)).map(({ name }) => name);
+  job.outcome.snapshots = names.filter((name) => snapshotNamePattern.test(name)).slice(-2 * snapshotsMax);
+}

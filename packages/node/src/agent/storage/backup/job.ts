@@ -1,0 +1,47 @@
+/** What the steps of one job are given. */
+import type { Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { DataNotes } from "../drivers/data-notes.ts";
+import type { Launcher } from "../../workloads/runtime/launcher.ts";
+import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
+import type { Restic } from "./restic.ts";
+
+export interface Instances {
+  readonly launcher: Pick<Launcher, "locate">;
+  readonly exec: (task: string, request: ExecRequest) => Promise<Execution>;
+  readonly logFile: (task: string) => string | undefined;
+}
+
+export interface Job extends Instances {
+  readonly id: string;
+  /** As it was when this attempt began. */
+  readonly order: JobOrder;
+  readonly signal: AbortSignal;
+  /** An earlier attempt has begun, and may have left something. */
+  readonly isResumed: boolean;
+  /** Steps add what they have made, so that a later fault does not hide it. */
+  readonly outcome: { -readonly [K in keyof Outcome]: Outcome[K] };
+  readonly driver: () => Promise<DiskDriver>;
+  /** `signal` ends its commands too. */
+  readonly restic: (signal?: AbortSignal) => Promise<Restic>;
+  readonly notes: () => Promise<DataNotes>;
+  /** For work that writes a copy beside the volume. The signal is the job's, and also aborts when the disk runs short. */
+  readonly withRoom: (work: (signal: AbortSignal) => Promise<void>) => Promise<void>;
+  /** The task that has the volume. */
+  readonly writer: () => Task | undefined;
+  readonly say: (progress: Progress) => void;
+  /** Stores whether the second hook is still to run. */
+  readonly oweHook: (isOwed: boolean) => Promise<void>;
+  /** From now until the returned function is called, the start of an instance begins the job anew. */
+  readonly restartOnWriter: () => () => void;
+  /** Rejects if a shared volume has had a writer that this node does not know of. */
+  readonly refuseIfMoved: () => Promise<void>;
+  /** Reports `staged`, and resolves when the swap is ordered, no task has the volume and its epoch mark is raised. */
+  readonly awaitSwap: () => Promise<void>;
+}
+
+/** restic's name for the origin of a backup. */
+export const hostOf = (volume: string, tenant: string | null): string => (tenant === null ? volume : `${volume}@${tenant}`);
+
+/** A machine's disk, in a folder volume and in every backup. */
+export const diskFile = "disk.raw";

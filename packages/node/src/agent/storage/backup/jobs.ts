@@ -1,0 +1,83 @@
+/** The jobs on volumes that this node's view orders. An agent loads this when it has one, or a record of one. */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import type { JobReport } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import type { Orders } from "../../ports.ts";
+import { namesOf } from "../drivers/epoch-mark.ts";
+import { Slots } from "../../workloads/tasks/slots.ts";
+import { isId } from "../../workloads/tasks/view.ts";
+import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runner.ts";
+
+const prefix = "volume-job/";
+const runningMax = 2;
+
+export class VolumeJobs {
+  readonly #p: JobPorts;
+  readonly #slots = new Slots(runningMax);
+  /** Of an earlier agent. */
+  readonly #records: Map<string, JobRecord>;
+  readonly #runners = new Map<string, { readonly runner: JobRunner; readonly done: Promise<void>; isOver: boolean }>();
+  /** By volume: a job that the leader has given up may still be ending. */
+  readonly #last = new Map<string, Promise<void>>();
+  #isClosed = false;
+
+  /** A damaged record counts as none: the job begins anew. */
+  static async open(ports: JobPorts): Promise<VolumeJobs> {
+    const records = new Map<string, JobRecord>();
+    for (const name of await namesOf(join(ports.folder.path, jobsFolder))) {
+      const record = name.endsWith(".json") && (await ports.folder.read<JobRecord>(join(jobsFolder, name)).catch(() => null));
+      if (record) records.set(name.slice(0, -".json".length), record);
+      else await rm(join(ports.folder.path, jobsFolder, name), { force: true, recursive: true });
+    }
+    return new VolumeJobs(ports, records);
+  }
+
+  private constructor(ports: JobPorts, records: Map<string, JobRecord>) {
+    [this.#p, this.#records] = [ports, records];
+  }
+
+  /** Call it also when tasks have changed. */
+  obey({ view, settled }: Orders): void {
+    if (!settled || this.#isClosed) return;
+    const orderOf = (id: string) => view.things[prefix + id] as JobOrder | undefined;
+    const ordered = Object.keys(view.things).flatMap((thing) => (thing.startsWith(prefix) ? thing.slice(prefix.length) : []));
+    for (const id of [...this.#records.keys(), ...ordered.filter(isId)]) {
+      const order = orderOf(id) ?? this.#records.get(id)?.order;
+      if (order !== undefined && !this.#runners.has(id)) this.#begin(id, order);
+    }
+    for (const [id, entry] of this.#runners) {
+      const order = orderOf(id);
+      entry.runner.obey(order, view.epoch);
+      if (order !== undefined || entry.isOver) continue;
+      entry.isOver = true;
+      void entry.done
+        .then(() => rm(join(this.#p.folder.path, jobsFolder, `${id}.json`), { force: true }))
+        .catch(() => undefined)
+        .then(() => this.#runners.delete(id));
+    }
+  }
+
+  /** Receipts by thing. */
+  get states(): Readonly<Record<string, JobReport>> {
+    return Object.fromEntries(
+      [...this.#runners].flatMap(([id, { runner }]) => (runner.report ? [[prefix + id, runner.report]] : [])),
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const { runner } of this.#runners.values()) runner.close();
+    await Promise.all(this.#last.values());
+  }
+
+  #begin(id: string, order: JobOrder): void {
+    const runner = new JobRunner(this.#p, id, order, this.#records.get(id) ?? null);
+    const done: Promise<void> = (this.#last.get(order.volume) ?? Promise.resolve())
+      .then(() => runner.run(this.#slots))
+      .finally(() => this.#last.get(order.volume) === done && this.#last.delete(order.volume));
+    this.#records.delete(id);
+    this.#last.set(order.volume, done);
+    this.#runners.set(id, { runner, done, isOver: false });
+  }
+}

@@ -1,0 +1,52 @@
+/** Stands in for {@link VolumeJobs} until the node has a job, so that other agents load none of it. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Orders } from "../../ports.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { JobPorts } from "./job-runner.ts";
+import type { VolumeJobs } from "./jobs.ts";
+
+export class LazyJobs {
+  readonly #p: JobPorts;
+  readonly #hadJobs: boolean;
+  #orders: Orders | undefined;
+  #jobs: VolumeJobs | undefined;
+  #loading: Promise<void> | undefined;
+
+  constructor(ports: JobPorts) {
+    this.#p = ports;
+    this.#hadJobs = existsSync(join(ports.folder.path, "volume-jobs"));
+  }
+
+  obey(orders: Orders): void {
+    const isNews = this.#loading === undefined && orders.view !== this.#orders?.view;
+    this.#orders = orders;
+    this.#jobs?.obey(orders);
+    if (isNews && (this.#hadJobs || Object.keys(orders.view.things).some((thing) => thing.startsWith("volume-job/"))))
+      this.#loading = this.#load();
+  }
+
+  tasksChanged(): void {
+    if (this.#orders !== undefined) this.#jobs?.obey(this.#orders);
+  }
+
+  get states(): VolumeJobs["states"] {
+    return this.#jobs?.states ?? {};
+  }
+
+  async close(): Promise<void> {
+    this.#orders = undefined;
+    await this.#loading;
+    await this.#jobs?.close();
+  }
+
+  async #load(): Promise<void> {
+    try {
+      this.#jobs = await (await import("./jobs.ts")).VolumeJobs.open(this.#p);
+      this.tasksChanged();
+    } catch (error) {
+      this.#p.log.warn("volume-jobs-stuck", { why: reasonOf(error) });
+      this.#loading = undefined;
+    }
+  }
+}

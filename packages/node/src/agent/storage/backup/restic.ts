@@ -1,0 +1,192 @@
+/** Runs restic on one repository. Secrets reach it through its environment and a file in memory, and are cut out of its messages. */
+import { spawn } from "node:child_process";
+import { addAbortListener } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Repository } from "@aether/core/internal/workloads/spec/backup";
+import { lackOfProgram } from "../../workloads/runtime/process.ts";
+import { toolEnvironment } from "../../workloads/runtime/tool.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { writeSparse } from "./holes.ts";
+import { faultIn, isHopeless, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
+
+export interface ResticSetting {
+  readonly repository: Repository;
+  /** The value of a `${secrets:…}`. */
+  readonly secret: (reference: string) => Promise<string>;
+  /** A private folder in memory, and one on disk for restic's cache. */
+  readonly runFolder: string;
+  readonly cacheFolder: string;
+  readonly signal: AbortSignal;
+  readonly onLocked: () => void;
+}
+
+export interface Call {
+  /** A shell script that ends by running restic, which is "$@", and its `$0`. The agent itself opens no path that may hang. */
+  readonly through?: readonly [script: string, path: string];
+  /** A file that gets its output, with holes in place of zeros. */
+  readonly into?: string;
+  readonly onLine?: (line: string) => void;
+  readonly onErrorLine?: (line: string) => void;
+  readonly onStart?: (pid: number) => void;
+}
+
+class ResticError extends Error {
+  readonly code: number | null;
+  readonly #errors: string;
+
+  constructor(verb: string, code: number | null, errors: string, secrets: readonly string[]) {
+    super(`restic ${verb} failed: ${faultIn(errors, secrets) || `it ended with ${code ?? "a signal"}`}`);
+    [this.code, this.#errors] = [code, errors];
+  }
+
+  /** The end of its standard error. Unlike the message, it may hold a secret. */
+  get errors(): string {
+    return this.#errors;
+  }
+}
+
+/** Exit code 3: it has stored a backup that lacks files. Their names are in its errors, and may say anything. */
+export const isIncomplete = (error: unknown): boolean => error instanceof ResticError && error.code === 3;
+const fatalOf = (error: unknown): string => (error instanceof ResticError && !isIncomplete(error) ? error.errors : "");
+export const lacksFlag = (error: unknown, flag: string): boolean => fatalOf(error).includes(`unknown flag: ${flag}`);
+export const lacksRepository = (error: unknown): boolean => isMissing(fatalOf(error));
+
+/** restic takes another computer's lock for stale after 30 minutes. */
+const lockedMsMax = 45 * 60_000;
+const [retryMs, retryMsMax] = [250, 15_000];
+const killMs = 5_000;
+const [errorCharsMax, outputCharsMax] = [64 * 1024, 64 * 2 ** 20];
+
+export class Restic {
+  readonly #s: ResticSetting;
+  readonly #environment: Record<string, string>;
+  readonly #options: string[] = [];
+  readonly #secrets: string[] = [];
+
+  static async open(setting: ResticSetting): Promise<Restic> {
+    const isSftp = setting.repository.location.startsWith("sftp:");
+    for (const [program, from] of Object.entries({
+      restic: "restic",
+      setpriv: "util-linux",
+      ...(isSftp && { ssh: "openssh-client" }),
+    }))
+      if ((await lackOfProgram(program, toolEnvironment()["PATH"])) !== null)
+        throw new Error(`${program} is not installed on this node; there: apt install ${from}`);
+    const restic = new Restic(setting);
+    const { password, accessKey, secretKey } = setting.repository;
+    const variables = { RESTIC_PASSWORD: password, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
+    for (const [name, reference] of Object.entries(variables))
+      if (reference !== undefined) restic.#environment[name] = await restic.#secret(reference);
+    if (isSftp) await restic.#configureSsh();
+    return restic;
+  }
+
+  private constructor(setting: ResticSetting) {
+    const { location, region } = setting.repository;
+    this.#s = setting;
+    this.#environment = {
+      PATH: toolEnvironment()["PATH"] ?? "",
+      LC_ALL: "C",
+      RESTIC_REPOSITORY: location,
+      RESTIC_CACHE_DIR: setting.cacheFolder,
+      RESTIC_PROGRESS_FPS: "1",
+      ...(region !== undefined && { AWS_DEFAULT_REGION: region }),
+    };
+  }
+
+  /** Resolves with its output. It waits for the locks of others, and removes those of processes that have died. */
+  async run(words: readonly string[], call: Call = {}): Promise<string> {
+    const until = performance.now() + lockedMsMax;
+    for (let tries = 0; ; tries += 1) {
+      try {
+        return await this.#once(words, call);
+      } catch (error) {
+        if (!isLocked(fatalOf(error)) || performance.now() > until) throw error;
+      }
+      await this.#once(["unlock"], {});
+      if (tries === 0) continue;
+      this.#s.onLocked();
+      await sleep(Math.min(retryMsMax, retryMs * 2 ** tries) * (0.5 + Math.random()), undefined, { signal: this.#s.signal });
+    }
+  }
+
+  /** Oldest first. It takes no lock, so it also works during a prune and with keys that only read. */
+  async list(...filter: readonly string[]): Promise<readonly Stored[]> {
+    return storedIn(await this.run(["snapshots", "--json", "--no-lock", ...filter]));
+  }
+
+  async #secret(reference: string): Promise<string> {
+    const value = await this.#s.secret(reference);
+    if (value.includes("\0")) throw new Error(`${reference} holds a NUL character, which a program cannot be given`);
+    this.#secrets.push(value, encodeURIComponent(value.toWellFormed()));
+    return value;
+  }
+
+  /** Nothing of the node's own settings, keys or known hosts counts. */
+  async #configureSsh(): Promise<void> {
+    const { location, sshKey = "", hostKey } = this.#s.repository;
+    const [, user, host = "", port = "22"] =
+      /^sftp:\/\/([^@]+)@(\[.*\]|[^:/]+)(?::(\d+))?/.exec(location) ?? /^sftp:([^@]+)@([^:]+)/.exec(location) ?? [];
+    const [key, known] = [join(this.#s.runFolder, "key"), join(this.#s.runFolder, "known_hosts")];
+    await writeFile(key, `${(await this.#secret(sshKey)).replaceAll("\r\n", "\n")}\n`, { mode: 0o600 });
+    await writeFile(known, `repository ${hostKey}\n`);
+    const options = {
+      BatchMode: "yes",
+      IdentitiesOnly: "yes",
+      StrictHostKeyChecking: "yes",
+      HostKeyAlias: "repository",
+      UserKnownHostsFile: known,
+      GlobalKnownHostsFile: "/dev/null",
+      ConnectTimeout: 30,
+      ServerAliveInterval: 30,
+    };
+    const settings = Object.entries(options).map(([name, value]) => `-o ${name}=${value}`);
+    const target = `-l ${user} -p ${port} ${host.replace(/^\[(.*)\]$/, "$1")}`;
+    this.#options.push(
+      "--option",
+      `sftp.command=ssh -F /dev/null -E ${this.#sshLog} -i ${key} ${settings.join(" ")} ${target} -s sftp`,
+    );
+  }
+
+  /** On SIGINT restic removes its lock. It gets that signal also when the agent dies. */
+  async #once(words: readonly string[], { through, into, onLine, onErrorLine, onStart }: Call): Promise<string> {
+    const { signal } = this.#s;
+    signal.throwIfAborted();
+    const shell = through === undefined ? [] : ["sh", "-c", ...through];
+    const child = spawn("setpriv", ["--pdeathsig", "INT", ...shell, "restic", ...this.#options, ...words], {
+      cwd: "/",
+      env: this.#environment,
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    let [printed, errors] = ["", ""];
+    const end = (): void => {
+      child.kill("SIGINT");
+      setTimeout(() => (child.kill("SIGKILL"), child.stderr.destroy()), killMs).unref();
+    };
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
+    createInterface({ input: child.stderr }).on("line", (line) =>
+      words[0] !== "init" && isHopeless(line) && !child.killed ? end() : onErrorLine?.(line),
+    );
+    const written = into === undefined ? null : writeSparse(child.stdout, into);
+    if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
+    else if (written === null)
+      child.stdout.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
+    if (child.pid !== undefined) onStart?.(child.pid);
+    const listener = addAbortListener(signal, end);
+    const code = await new Promise<number | null>((resolve, reject) =>
+      child.once("close", resolve).once("error", reject),
+    ).finally(() => listener[Symbol.dispose]());
+    signal.throwIfAborted();
+    const unwritten = (await written) ?? "";
+    if (code === 0 && unwritten === "") return printed;
+    throw new ResticError(words[0] ?? "", code, textIn(this.#sshLog).slice(-errorCharsMax) + errors + unwritten, this.#secrets);
+  }
+
+  /** restic may end before it has passed on why ssh has failed. */
+  get #sshLog(): string {
+    return join(this.#s.runFolder, "ssh.log");
+  }
+}

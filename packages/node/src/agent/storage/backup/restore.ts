@@ -1,0 +1,81 @@
+/** Restores a backup beside the volume and verifies it. The driver swaps it in when the leader has ordered that. */
+import { join } from "node:path";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { Disk } from "../drivers/content.ts";
+import { refuseForeignData } from "../drivers/data-notes.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { digHoles } from "./holes.ts";
+import { diskFile, hostOf, type Job } from "./job.ts";
+import type { Stored } from "./restic-output.ts";
+import { lacksFlag, type Call, type Restic } from "./restic.ts";
+
+type Source = Pick<Stored, "id" | "tags">;
+
+export async function restore(job: Job, from: string, backup: string): Promise<void> {
+  const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
+  const [driver, notes] = [await job.driver(), await job.notes()];
+  // If the swap failed, the volume would start with that data.
+  if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, false);
+  const source =
+    root === undefined ? await lookUp(job, await job.restic(), from, backup) : { id: backup, tags: new Map([["root", root]]) };
+  await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
+    await job.withRoom(async (signal) => download({ ...job, signal }, await job.restic(signal), source, stage));
+    // Before the former holder hears of the swap, and would set this data aside.
+    if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
+    await job.awaitSwap();
+    await notes.set("tenant", tenant ?? "");
+  });
+  await notes.set("began", null);
+}
+
+async function lookUp(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
+  const { volume, tenant } = job.order;
+  job.say({ step: "reading the repository" });
+  const [stored, other] = (await restic.list("--host", hostOf(from, tenant))).filter(({ id }) => id.startsWith(backup));
+  if (stored !== undefined && other === undefined) return stored;
+  const count = stored === undefined ? "no" : "more than one";
+  throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);
+}
+
+/** restic 0.14 tells no progress of a restore, but the kernel counts what it writes. */
+async function download(job: Job, restic: Restic, { id, tags }: Source, { type, path }: Disk): Promise<void> {
+  let pid = 0;
+  const onStart = (started: number): void => void (pid = started);
+  const say = (): void => {
+    const written = /^wchar: (\d+)/m.exec(textIn(`/proc/${pid}/io`))?.[1];
+    job.say({ step: "restoring and verifying", ...(written !== undefined && { doneBytes: Number(written) }) });
+  };
+  const timer = setInterval(say, 1_000);
+  say();
+  try {
+    // A machine gets only the content of one file: the backup may be a container's, with links to the node's files.
+    const output = type === "device" ? { through: ['exec "$@" >"$0"', path] as const } : { into: join(path, diskFile) };
+    if (job.order.machine) await restic.run(["dump", id, `/${diskFile}`], { ...output, onStart });
+    else if (!tags.has("empty")) await restoreFiles(job, restic, id, path, { onStart });
+  } finally {
+    clearInterval(timer);
+  }
+  const [, uid, gid, mode] = /^(\d{1,10}):(\d{1,10}):([0-7]{1,4})$/.exec(tags.get("root") ?? "") ?? [];
+  if (job.order.machine || mode === undefined) return;
+  if (process.getuid?.() === 0) await runTool("chown", [`+${uid}:+${gid}`, "--", path]);
+  // Five digits also clear the bits that a folder has inherited.
+  await runTool("chmod", [mode.padStart(5, "0"), "--", path]);
+}
+
+/** `--sparse` came with restic 0.15. */
+async function restoreFiles(job: Job, restic: Restic, id: string, path: string, call: Call): Promise<void> {
+  const words = ["restore", id, "--target", path, "--verify"];
+  try {
+    return void (await restic.run([...words, "--sparse"], call));
+  } catch (error) {
+    if (!lacksFlag(error, "--sparse")) throw error;
+  }
+  await restic.run(words, call).catch((error: Error) => {
+    if (!error.message.includes("a disk is full")) throw error;
+    throw new Error(`restic 0.14 needs room for the holes of sparse files too, and 0.15 does not; ${error.message}`, {
+      cause: error,
+    });
+  });
+  await digHoles(path, job.signal);
+}

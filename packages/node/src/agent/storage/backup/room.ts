@@ -1,0 +1,54 @@
+/** No auction counts a snapshot or a staged restore, so they give way before the disk is full for the volumes and logs on it. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { Room } from "../drivers/content.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+
+const reserveBytesMax = 2 ** 30;
+const lookMs = 250;
+
+/**
+ * Runs `work`, and aborts its signal when less than a tenth of the room, at most 1 GiB, is free. Sizes cannot tell that beforehand: files
+ * have holes, and copies may share blocks.
+ */
+export async function whileRoomLasts(
+  measure: () => Promise<Room | null>,
+  work: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const [full, done] = [new AbortController(), new AbortController()];
+  async function look(): Promise<void> {
+    // Storage that cannot tell will fail the work too.
+    const { freeBytes = 0, totalBytes = 0 } = (await measure().catch(() => null)) ?? {};
+    const reserveBytes = Math.min(reserveBytesMax, Math.floor(totalBytes / 10));
+    const advice = "remove snapshots or other data there, or restore with --node";
+    if (freeBytes < reserveBytes)
+      full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on the volume's disk; ${advice}`));
+  }
+  async function watch(): Promise<void> {
+    for (let pauseMs = lookMs; await sleep(pauseMs, true, { signal: done.signal }).catch(() => false);) {
+      const began = performance.now();
+      await look();
+      // LVM's and ZFS's commands are slow on a busy node, and must not take the copy's time.
+      pauseMs = Math.max(lookMs, 4 * (performance.now() - began));
+    }
+  }
+  await look();
+  full.signal.throwIfAborted();
+  void watch();
+  try {
+    await work(full.signal);
+    await look();
+  } catch (error) {
+    if (!full.signal.aborted) throw error;
+  } finally {
+    done.abort();
+  }
+  full.signal.throwIfAborted();
+}
+
+/** By a child process, because a file server can hang. */
+export async function roomIn(folder: string): Promise<Room> {
+  const facts = await runTool("stat", ["-f", "-c", "%a %b %S", "--", folder], { timeout: 30_000 });
+  const [free = 0, total = 0, blockBytes = 0] = facts.split(" ").map(Number);
+  return { freeBytes: free * blockBytes, totalBytes: total * blockBytes };
+}

@@ -1,0 +1,26 @@
+/** A repository's secrets come from the node's file, else from a member. They are never stored. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
+import { isOutage, type FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
+import { hasSecretFile, secretsIn, withSecrets } from "../../workloads/resources/secrets.ts";
+
+export interface SecretSource {
+  readonly dataDir: string;
+  readonly fetchSecrets: FetchSecrets | undefined;
+  readonly tenant: string | null;
+  readonly signal: AbortSignal;
+}
+
+/** A job begins anew as soon as its agent starts, which is before the agent has a session. */
+const [outageMs, retryMs] = [120_000, 1_000];
+
+export async function secretOf({ dataDir, fetchSecrets, tenant, signal }: SecretSource, text: string): Promise<string> {
+  const [reference] = referencesIn([text], tenant);
+  if (reference === undefined || fetchSecrets === undefined || hasSecretFile(dataDir, reference))
+    return withSecrets(text, tenant, secretsIn(dataDir));
+  for (const until = performance.now() + outageMs; ; await sleep(retryMs, undefined, { signal })) {
+    const [answer = { fault: "no answer", isOutage: true }] = await fetchSecrets([referenceText(reference)]);
+    if ("value" in answer) return withSecrets(text, tenant, () => Buffer.from(answer.value, "base64"));
+    if (!isOutage(answer) || performance.now() > until) throw new Error(`cannot get ${text}: ${answer.fault}`);
+  }
+}

@@ -1,0 +1,50 @@
+/** Jobs on the snapshots that a volume's driver keeps. */
+import type { Consistency } from "@aether/core/internal/storage/job/shapes";
+import { whilePaused } from "../replication/pause.ts";
+import { noSnapshot } from "../drivers/content.ts";
+import { betweenHooks } from "./hooks.ts";
+import type { Job } from "./job.ts";
+
+export async function snapshot(job: Job, name = nameOf(job)): Promise<void> {
+  const { volume, expired } = job.order;
+  const driver = await job.driver();
+  // One that copies nothing still keeps all that is overwritten from now on. The schedule's may make room by replacing its oldest.
+  if (expired.length === 0) await job.withRoom(() => Promise.resolve());
+  job.outcome.snapshot = { name, consistency: await takeSnapshot(job, name) };
+  for (const old of expired) await driver.deleteSnapshot(volume, old);
+}
+
+/** One of that name is from an attempt that was cut short, and nothing says what it holds. */
+export async function takeSnapshot(job: Job, name: string): Promise<Consistency> {
+  const [driver, { volume, policy }] = [await job.driver(), job.order];
+  let consistency: Consistency = job.writer() === undefined ? "stopped" : "snapshot";
+  await driver.deleteSnapshot(volume, name);
+  await betweenHooks(job, async () => {
+    job.say({ step: "taking a snapshot" });
+    await driver.takeSnapshot(volume, name, async (work) => {
+      const task = job.writer();
+      const copy = (over: AbortSignal) => job.withRoom((signal) => work(AbortSignal.any([over, signal])));
+      if (task === undefined) return copy(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
+      const writer = job.launcher.locate(task);
+      if (writer.pid === undefined) throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
+      consistency = "frozen";
+      await whilePaused(writer, policy.maxPauseMs, (over) =>
+        copy(over).catch((error: unknown) => {
+          throw over.aborted ? over.reason : error;
+        }),
+      );
+    });
+  });
+  return consistency;
+}
+
+export async function rollBack(job: Job, name: string): Promise<void> {
+  const [driver, { volume }] = [await job.driver(), job.order];
+  if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(volume, name);
+  await job.awaitSwap();
+  await driver.rollBack(volume, name, job.withRoom);
+}
+
+/** "20261225-183000-5f3a", in UTC. */
+const nameOf = ({ id, order }: Job): string =>
+  `${new Date(order.at).toISOString().replaceAll(/[-:]/g, "").replace("T", "-").slice(0, 15)}-${id.slice(-8, -4)}`;

@@ -1,0 +1,73 @@
+/** What jobs must do on every driver. It also runs in the test guest, so it uses no test runner. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
+import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import { AgentFolder } from "../../../folder.ts";
+import type { AgentDisk } from "../../../host.ts";
+import type { DiskDriver } from "../../../workloads/runtime/runtime.ts";
+import { Slots } from "../../../workloads/tasks/slots.ts";
+import { JobRunner } from "../job-runner.ts";
+import { makeQuickRepository } from "./quick-repository.ts";
+
+const [volume, MiB] = ["story.0.data", 2 ** 20];
+
+/** `isLimited`: the driver enforces sizes, so the backup is also restored into a volume that is too small. */
+export async function backsUpAndRestores(driver: DiskDriver, name: JobOrder["driver"], isLimited = false): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), "aether-jobs-"));
+  const restoreInto = async (id: string, sizeBytes: number, backup = "") =>
+    (await run(folder, driver, { kind: "restore", from: volume, backup }, { driver: name, volume: id, sizeBytes })).fault;
+  const pathOf = async (id: string, sizeBytes: number) => (await driver.attach(id, sizeBytes, "folder")).path;
+  try {
+    makeQuickRepository(join(folder, "repository"), "password");
+    const data = randomBytes(isLimited ? 9 * MiB : 9);
+    writeFileSync(join(await pathOf(volume, 32 * MiB), "file"), data, { flush: true });
+    const { backup, fault } = await run(folder, driver, { kind: "backup" }, { driver: name });
+    assert.deepEqual([fault, backup?.bytes, await driver.listSnapshots(volume)], [undefined, data.length, []]);
+    writeFileSync(join(await pathOf(volume, 32 * MiB), "later"), "");
+    assert.equal(await restoreInto(volume, 32 * MiB, backup?.id), undefined);
+    const path = await pathOf(volume, 32 * MiB);
+    assert.ok(readFileSync(join(path, "file")).equals(data) && !existsSync(join(path, "later")));
+    await driver.delete(volume);
+    if (!isLimited) return;
+    writeFileSync(join(await pathOf("small.0.data", MiB), "old"), "");
+    assert.match((await restoreInto("small.0.data", MiB, backup?.id)) ?? "", /a disk is full/);
+    assert.deepEqual(readdirSync(await pathOf("small.0.data", MiB)), ["old"]);
+    await driver.delete("small.0.data");
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+async function run(folder: string, driver: DiskDriver, task: JobTask, changes: Partial<JobOrder>): Promise<Outcome> {
+  const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
+  const ports = {
+    folder: new AgentFolder(folder, { writeDurably: writeFile } as unknown as AgentDisk),
+    log: { info: () => undefined, warn: () => undefined },
+    launcher: { locate: () => assert.fail("no task runs") },
+    exec: () => assert.fail("no task runs"),
+    logFile: () => undefined,
+    tasks: () => [],
+    driver: () => Promise.resolve(driver),
+    fetchSecrets: () => Promise.resolve([{ value: btoa("password") }]),
+    onChange: () => undefined,
+  };
+  const order = orderOf(task, { policy: { ...defaultBackupPolicy, repository }, swap: epoch, ...changes });
+  const runner = new JobRunner(ports, `${volume}.1`, order, null);
+  runner.obey(order, epoch);
+  await runner.run(new Slots(1));
+  return (runner.report as { outcome: Outcome }).outcome;
+}
+
+const epoch = { generation: 1, index: 5 };
+
+export const orderOf = (task: JobTask, changes: Partial<JobOrder>): JobOrder => ({
+  ...({ node: "a1", incarnation: 1, driver: "folder", sizeBytes: 1, machine: false, cluster: "c1", volume, task } as const),
+  ...{ policy: defaultBackupPolicy, mayInit: false, expired: [], index: 1, swap: null, tenant: null, cancelling: false, at: 0 },
+  ...changes,
+});

@@ -1,0 +1,86 @@
+/** The highest epoch that has written to a volume, kept beside its data (docs/internals/volumes.md). */
+import { mkdir, open, readdir, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
+import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
+
+const textOf = ({ generation, index }: Epoch): string => `${generation}.${index}`;
+
+/** `place` is the volume's folder, or where that would be. */
+export const markFolder = (place: string): string => `${place}@epoch`;
+
+/** How a mark is reached. */
+export interface MarkFiles {
+  names(folder: string): Promise<readonly string[]>;
+  /** With its folder, durably. */
+  create(file: string): Promise<void>;
+  remove(path: string): Promise<void>;
+}
+
+export const ownThreads: MarkFiles = {
+  names: (folder) => namesOf(folder),
+  async create(file) {
+    await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+    await writeFile(file, "", { flush: true });
+    for (const path of [dirname(file), dirname(dirname(file))]) await syncPath(path);
+  },
+  remove: removeTree,
+};
+
+const limit = { timeout: 30_000 };
+
+/** Node has four threads for files, and a call that a file server holds up cannot be ended. A child process can. */
+export const childProcesses: MarkFiles = {
+  names: async (folder) =>
+    (await runTool("ls", ["--", folder], limit).catch(tolerate(/No such file or directory$/)))?.split("\n") ?? [],
+  async create(file) {
+    await runTool("mkdir", ["-p", "-m", "700", "--", dirname(file)], limit);
+    await runTool("touch", ["--", file], limit);
+    // A higher claim may have deleted the file already.
+    await runTool("sync", ["--", dirname(file), dirname(dirname(file))], limit);
+  },
+  remove: async (path) => void (await runTool("rm", ["-rf", "--", path], limit)),
+};
+
+export const markOf = async (place: string, files = ownThreads): Promise<Epoch> =>
+  (await marksOf(place, files)).at(-1) ?? { generation: 0, index: 0 };
+
+/** Raises the mark durably, or rejects. It writes before it reads, so of two claims at once the higher one stays. */
+export async function claimEpoch(place: string, epoch: Epoch, files = ownThreads): Promise<void> {
+  const fileOf = (mark: Epoch): string => join(markFolder(place), textOf(mark));
+  // A restart needs no room on the disk.
+  if (compareEpochs(await markOf(place, files), epoch) < 0) await files.create(fileOf(epoch));
+  await refuseOlder(place, epoch, files);
+  for (const mark of await marksOf(place, files)) if (compareEpochs(mark, epoch) < 0) await files.remove(fileOf(mark));
+}
+
+export async function refuseOlder(place: string, epoch: Epoch, files = ownThreads): Promise<void> {
+  const mark = await markOf(place, files);
+  if (compareEpochs(mark, epoch) <= 0) return;
+  throw new Error(
+    `the volume has had a writer of epoch ${textOf(mark)}, and refuses ${textOf(epoch)}; if that was another cluster's, delete ${markFolder(place)}`,
+  );
+}
+
+export async function syncPath(path: string | Buffer): Promise<void> {
+  const handle = await open(path);
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+/** None if the folder is missing. Every other failure is one. */
+export const namesOf = (folder: string): Promise<readonly string[]> =>
+  readdir(folder).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error;
+    return [];
+  });
+
+const marksOf = async (place: string, files: MarkFiles): Promise<readonly Epoch[]> =>
+  (await files.names(markFolder(place)))
+    .flatMap((name) => [...name.matchAll(/^(\d+)\.(\d+)$/g)])
+    .map(([, generation, index]) => ({ generation: Number(generation), index: Number(index) }))
+    .toSorted(compareEpochs);

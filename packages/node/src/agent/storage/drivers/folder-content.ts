@@ -1,0 +1,141 @@
+/** Snapshots and restores of a volume that is a folder. Child processes do the work, because a file server can hang whoever asks it. */
+import { randomUUID } from "node:crypto";
+import { basename, dirname, join } from "node:path";
+import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
+import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
+
+export const snapshotsFolder = (place: string): string => `${place}@snapshots`;
+/** Nothing in it counts: unfinished copies, and what is being deleted. */
+const scratchFolder = (place: string): string => `${place}@scratch`;
+/** The scratch folder while it is being deleted. */
+const trashFolder = (place: string): string => `${place}@trash`;
+/** Complete and synced. It is the volume from the moment that it has this name. */
+export const restoredFolder = (place: string): string => `${place}@restored`;
+export const replicaFolder = (place: string): string => `${place}@replica`;
+export const companionsOf = (place: string): readonly string[] =>
+  [restoredFolder, snapshotsFolder, scratchFolder, trashFolder, replicaFolder].map((of) => of(place));
+
+export abstract class FolderContent implements VolumeContent {
+  /** The path of the volume's folder. */
+  protected abstract locate(id: string): Promise<string>;
+
+  async attachReader(id: string): Promise<Disk> {
+    return { type: "folder", path: await this.locate(id) };
+  }
+
+  async takeSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
+    const place = await this.locate(id);
+    const snapshot = join(snapshotsFolder(place), checkedName(name));
+    await finishRestore(place);
+    if (await isFolder(snapshot)) return;
+    if (!(await isFolder(place))) throw noData(id);
+    await makeFolder(snapshotsFolder(place));
+    await publish(place, snapshot, (draft) => hold((over) => copyTree(place, join(draft, "data"), over)));
+  }
+
+  async listSnapshots(id: string): Promise<readonly Snapshot[]> {
+    const folder = snapshotsFolder(await this.locate(id));
+    if (!(await isFolder(folder))) return [];
+    const found = await runTool("find", [folder, "-mindepth", "1", "-maxdepth", "1", "-type", "d", "-printf", "%T@ %f\\n"]);
+    const all = [...found.matchAll(/^(\S+) (.*)$/gm)].map(([, at, name = ""]) => ({ name, at: Math.floor(Number(at) * 1_000) }));
+    return oldestFirst(all.filter(({ name }) => isSnapshotName(name)));
+  }
+
+  async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
+    const path = join(snapshotsFolder(await this.locate(id)), checkedName(name), "data");
+    if (!(await isFolder(path))) throw noSnapshot(id, name);
+    return { type: "folder", path, close: () => Promise.resolve() };
+  }
+
+  async deleteSnapshot(id: string, name: string): Promise<void> {
+    const place = await this.locate(id);
+    await discard(place, join(snapshotsFolder(place), checkedName(name)));
+    await clearScratch(place);
+  }
+
+  async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
+    const { path } = await this.openSnapshot(id, name);
+    await replaceFolder(await this.locate(id), (draft) => hold((over) => copyTree(path, draft, over)));
+  }
+
+  async replace(id: string, _sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    await replaceFolder(await this.locate(id), (path) => fill({ type: "folder", path }));
+  }
+}
+
+async function replaceFolder(place: string, fill: (draft: string) => Promise<void>): Promise<void> {
+  await finishRestore(place);
+  await publish(place, restoredFolder(place), fill);
+  await finishRestore(place);
+}
+
+/** Call it before the volume's folder is used. */
+export async function finishRestore(place: string): Promise<void> {
+  if (!(await isFolder(restoredFolder(place)))) return;
+  await discard(place, place);
+  await move(restoredFolder(place), place);
+  await clearScratch(place);
+}
+
+/** A folder gets its name when it is complete. Its draft has a new name each time: the copier of an agent that died may still run. */
+async function publish(place: string, path: string, fill: (draft: string) => Promise<void>): Promise<void> {
+  await withScratch(place, async (draft) => {
+    await fill(draft);
+    await runTool("sync", ["--file-system", draft], slow);
+    await move(draft, path);
+  });
+}
+
+export async function withScratch(place: string, work: (folder: string) => Promise<void>): Promise<void> {
+  const folder = join(scratchFolder(place), randomUUID());
+  await clearScratch(place);
+  await makeFolder(scratchFolder(place), folder);
+  try {
+    await work(folder);
+  } finally {
+    await clearScratch(place);
+  }
+}
+
+/** It is renamed first. On shared storage it may hold another node's draft, which must not be published half deleted. */
+async function clearScratch(place: string): Promise<void> {
+  const trash = trashFolder(place);
+  await removeFolder(trash);
+  if ((await runTool("mv", ["-T", "--", scratchFolder(place), trash]).catch(tolerate(/No such file or directory$/))) !== null)
+    await removeFolder(trash);
+}
+
+async function discard(place: string, path: string): Promise<void> {
+  if (!(await isFolder(path))) return;
+  await makeFolder(scratchFolder(place));
+  await move(path, join(scratchFolder(place), `${basename(path)}-${randomUUID()}`));
+}
+
+export async function move(from: string, to: string): Promise<void> {
+  await runTool("mv", ["-T", "--", from, to]);
+  await runTool("sync", ["--", dirname(from), dirname(to)]);
+}
+
+/** With owners, modes, links, holes and extended attributes. Blocks are shared where the file system can. */
+export async function copyTree(from: string, to: string, signal?: AbortSignal): Promise<void> {
+  await runTool("cp", ["-a", "--reflink=auto", "-T", "--", `${from}/.`, to], { ...slow, ...(signal && { signal }) });
+}
+
+export const makeFolder = (...paths: readonly string[]) => runTool("mkdir", ["-p", "-m", "700", "--", ...paths]);
+
+/** An agent that is not root may need more than rm(1). */
+export async function removeFolder(path: string): Promise<void> {
+  await runTool("rm", ["-rf", "--", path], slow).catch((error: unknown) => {
+    if (process.getuid?.() === 0) throw error;
+    return removeTree(path);
+  });
+}
+
+/** It rejects when it cannot tell. */
+export const isFolder = async (path: string): Promise<boolean> => (await typeOf(path)) === "directory";
+export const isFile = async (path: string): Promise<boolean> => (await typeOf(path))?.startsWith("regular") === true;
+
+const typeOf = (path: string): Promise<string | null> =>
+  runTool("stat", ["-L", "-c", "%F", "--", path], { timeout: 30_000 }).catch(tolerate(/No such file or directory$/));

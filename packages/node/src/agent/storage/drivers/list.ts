@@ -1,0 +1,25 @@
+/** The disk drivers of this release. Each is loaded when it is first needed. */
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
+import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { folderDriver } from "./folder.ts";
+
+export async function driverOf(dataDir: string, { driver, location, options }: Storage): Promise<DiskDriver> {
+  const folders = async () =>
+    location === undefined ? folderDriver(dataDir) : new (await import("./shared-folder.ts")).LocatedDriver(location);
+  switch (driver) {
+    case "folder":
+      return folders();
+    case "qcow2":
+      return new (await import("./qcow2.ts")).Qcow2Driver(await folders());
+    case "shared":
+      return new (await import("./shared-folder.ts")).SharedDriver();
+    case "nfs":
+      return new (await import("./nfs.ts")).NfsDriver(location ?? "", options);
+    case "zfs":
+      return new (await import("./zfs.ts")).ZfsDriver();
+    case "lvm":
+      return new (await import("./lvm.ts")).LvmDriver();
+    default:
+      throw new Error(`this agent does not know ${String(driver)}; upgrade it`);
+  }
+}

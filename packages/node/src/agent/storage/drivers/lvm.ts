@@ -1,0 +1,241 @@
+/** Volumes as logical volumes of the group, or thin pool, that AETHER_LVM names. A folder is an ext4 file system on one. */
+import { mkdir, readFile, rmdir } from "node:fs/promises";
+import { join } from "node:path";
+import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { checkedName, noData, noSnapshot, oldestFirst, slow, type OpenSnapshot, type Room, type Snapshot } from "./content.ts";
+import { checkType, copyDevice, wholeMiB } from "./shape.ts";
+
+interface LogicalVolume {
+  readonly bytes: number;
+  readonly type: Disk["type"];
+  /** Of a snapshot. */
+  readonly at: number;
+}
+
+const lvm = (...words: readonly string[]) => runTool("lvm", words);
+
+const nameOf = (id: string): string => `aether.${id}`;
+const draftOf = (id: string): string => `aether_${id}`;
+/** Complete. It is the volume's content from the moment that it has this name. */
+const restoredOf = (id: string): string => `aether+${id}`;
+const snapshotOf = (id: string, name: string): string => `${nameOf(id)}+${name}`;
+
+export class LvmDriver implements DiskDriver {
+  readonly #group: string;
+  readonly #pool: string | undefined;
+
+  constructor(place = process.env["AETHER_LVM"] ?? "") {
+    [this.#group = "", this.#pool] = place.split("/");
+  }
+
+  async probe(): Promise<string | null> {
+    if (this.#group === "") return "AETHER_LVM names no volume group";
+    return obstacleOf(this.#pool ? lvm("lvs", `${this.#group}/${this.#pool}`) : lvm("vgs", this.#group));
+  }
+
+  async has(id: string): Promise<boolean> {
+    return this.#group !== "" && [...(await this.#volumes()).keys()].some((name) => [nameOf(id), restoredOf(id)].includes(name));
+  }
+
+  async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
+    const [name, bytes] = [nameOf(id), wholeMiB(sizeBytes)];
+    const found = (await this.#finishRestore(id)).get(name);
+    const type = found?.type ?? prefer;
+    checkType(id, type, prefer);
+    if (found === undefined) {
+      // It gets its name when it is complete, so a volume with data is never formatted.
+      await this.#create(draftOf(id), bytes, type);
+      await lvm("lvrename", this.#group, draftOf(id), name);
+    } else await this.#grow(id, found, bytes);
+    const disk = await this.#open(name, type);
+    if (found !== undefined && type === "folder") await runTool("resize2fs", [this.#device(name)], slow);
+    return disk;
+  }
+
+  async attachReader(id: string): Promise<Disk> {
+    const found = (await this.#volumes()).get(nameOf(id));
+    if (found === undefined) throw noData(id);
+    return this.#open(nameOf(id), found.type);
+  }
+
+  async delete(id: string): Promise<void> {
+    const snapshots = (await this.listSnapshots(id)).map(({ name }) => snapshotOf(id, name));
+    await this.#remove(restoredOf(id), ...snapshots, nameOf(id), draftOf(id));
+  }
+
+  async poolRoom(): Promise<Room | null> {
+    if (!this.#pool) return null;
+    const columns = ["--separator", "|", "--options", "lv_size,data_percent"];
+    const row = await lvm("lvs", "--noheadings", "--units", "b", ...columns, `${this.#group}/${this.#pool}`);
+    // An inactive pool tells no percentage.
+    const [, bytes, percent] = /(\d+)B\|([\d.]+)/.exec(row) ?? [];
+    return bytes === undefined ? null : { freeBytes: Number(bytes) * (1 - Number(percent) / 100), totalBytes: Number(bytes) };
+  }
+
+  /** The device mapper freezes a mounted file system for the moment. Outside a thin pool a snapshot gets room for every block. */
+  async takeSnapshot(id: string, name: string): Promise<void> {
+    const volumes = await this.#finishRestore(id);
+    const origin = volumes.get(nameOf(id));
+    if (volumes.has(snapshotOf(id, checkedName(name)))) return;
+    if (origin === undefined) throw noData(id);
+    await this.#activate(nameOf(id));
+    await this.#snapshot(nameOf(id), snapshotOf(id, name), origin);
+  }
+
+  async listSnapshots(id: string): Promise<readonly Snapshot[]> {
+    const prefix = snapshotOf(id, "");
+    const all = [...(await this.#volumes())].filter(([name]) => name.startsWith(prefix));
+    return oldestFirst(all.map(([name, { at }]) => ({ name: name.slice(prefix.length), at })));
+  }
+
+  async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
+    const [snapshot, { type }] = await this.#find(id, name);
+    return { ...(await this.#open(snapshot, type, "ro")), close: () => this.#unmount(snapshot) };
+  }
+
+  async deleteSnapshot(id: string, name: string): Promise<void> {
+    await this.#remove(snapshotOf(id, checkedName(name)));
+  }
+
+  /** `lvconvert --merge` would use the snapshot up. */
+  async rollBack(id: string, name: string): Promise<void> {
+    const [snapshot, found] = await this.#find(id, name);
+    if (this.#pool) {
+      await this.#finishRestore(id);
+      await this.#snapshot(snapshot, restoredOf(id), found);
+      await this.#finishRestore(id);
+    } else {
+      await this.#activate(snapshot);
+      await this.#restore(id, found.bytes, found.type, (draft) => copyDevice(this.#device(snapshot), this.#device(draft)));
+    }
+  }
+
+  async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    const found = (await this.#volumes()).get(nameOf(id));
+    if (found !== undefined && found.type !== type) throw new Error(`the volume ${id} is no ${type}`);
+    await this.#restore(id, Math.max(wholeMiB(sizeBytes), found?.bytes ?? 0), type, async (draft) =>
+      fill(await this.#open(draft, type)),
+    );
+  }
+
+  async #restore(id: string, bytes: number, type: Disk["type"], fill: (draft: string) => Promise<void>): Promise<void> {
+    const draft = draftOf(id);
+    await this.#finishRestore(id);
+    try {
+      await this.#create(draft, bytes, type);
+      await fill(draft);
+      await this.#unmount(draft);
+      await runTool("sync", ["--", this.#device(draft)], slow);
+      await lvm("lvrename", this.#group, draft, restoredOf(id));
+    } finally {
+      await this.#remove(draft);
+    }
+    await this.#finishRestore(id);
+  }
+
+  /** Outside a thin pool snapshots go with their origin, so one that has some is overwritten. That starts again after a crash. */
+  async #finishRestore(id: string): Promise<ReadonlyMap<string, LogicalVolume>> {
+    const [volumes, name, restored] = [await this.#volumes(), nameOf(id), restoredOf(id)];
+    const [old, next] = [volumes.get(name), volumes.get(restored)];
+    if (next === undefined) return volumes;
+    if (old === undefined || this.#pool || (await this.listSnapshots(id)).length === 0) {
+      await this.#remove(name);
+      await lvm("lvrename", this.#group, restored, name);
+    } else {
+      await this.#unmount(name);
+      await this.#grow(id, old, next.bytes);
+      await this.#activate(name, restored);
+      await copyDevice(this.#device(restored), this.#device(name));
+      await this.#remove(restored);
+    }
+    return this.#volumes();
+  }
+
+  async #create(name: string, bytes: number, type: Disk["type"]): Promise<void> {
+    await this.#remove(name);
+    const size = this.#pool ? ["--thinpool", this.#pool, "--virtualsize"] : ["--size"];
+    await lvm("lvcreate", "--yes", "--name", name, "--addtag", type, ...size, `${bytes}b`, this.#group);
+    if (type === "folder") await runTool("mkfs.ext4", ["-q", "-m", "0", this.#device(name)], slow);
+    else await this.#erase(name, 0);
+  }
+
+  /** LVM cuts the room down to what the origin's blocks and their table need. */
+  async #snapshot(origin: string, name: string, { type, bytes }: LogicalVolume): Promise<void> {
+    const room = this.#pool ? [] : ["--size", `${wholeMiB(bytes * 1.01 + 2 ** 20)}b`];
+    const tags = ["--addtag", type, "--addtag", `at=${Date.now()}`];
+    await lvm("lvcreate", "--yes", "--snapshot", "--name", name, ...tags, ...room, `${this.#group}/${origin}`);
+  }
+
+  async #grow(id: string, found: LogicalVolume, bytes: number): Promise<void> {
+    if (found.bytes >= bytes) return;
+    const name = nameOf(id);
+    // Outside a thin pool LVM resizes an origin only while it is inactive.
+    if (!this.#pool && (await this.listSnapshots(id)).length > 0) {
+      await this.#unmount(name);
+      await lvm("lvchange", "--yes", "--activate", "n", `${this.#group}/${name}`);
+    }
+    await lvm("lvextend", "--size", `${bytes}b`, `${this.#group}/${name}`);
+    await this.#activate(name);
+    if (found.type === "device") await this.#erase(name, found.bytes);
+  }
+
+  async #open(name: string, type: Disk["type"], access: "ro" | "rw" = "rw"): Promise<Disk> {
+    const [device, point] = [this.#device(name), this.#mountPoint(name)];
+    await this.#activate(name);
+    if (type === "device") return { type, path: device };
+    await mkdir(point, { recursive: true });
+    if (!(await isMounted(point))) await runTool("mount", ["-t", "ext4", "-o", `${access},nodev,nosuid`, device, point]);
+    // Databases refuse a folder that holds lost+found.
+    if (access === "rw") await mkdir(join(point, "data"), { recursive: true });
+    return { type, path: join(point, "data") };
+  }
+
+  async #find(id: string, name: string): Promise<readonly [string, LogicalVolume]> {
+    const found = (await this.#volumes()).get(snapshotOf(id, checkedName(name)));
+    if (found === undefined) throw noSnapshot(id, name);
+    return [snapshotOf(id, name), found];
+  }
+
+  /** A machine must not read what a deleted volume has left. A thin pool zeroes its blocks itself. */
+  async #erase(name: string, fromByte: number): Promise<void> {
+    if (!this.#pool)
+      await runTool("blkdiscard", ["--force", "--zeroout", "--offset", String(fromByte), this.#device(name)], slow);
+  }
+
+  async #unmount(name: string): Promise<void> {
+    const point = this.#mountPoint(name);
+    if (await isMounted(point)) await runTool("umount", [point], slow).then(() => rmdir(point));
+  }
+
+  async #remove(...names: readonly string[]): Promise<void> {
+    const volumes = await this.#volumes();
+    for (const name of names.filter((each) => volumes.has(each))) {
+      await this.#unmount(name);
+      await lvm("lvremove", "--yes", `${this.#group}/${name}`);
+    }
+  }
+
+  async #volumes(): Promise<ReadonlyMap<string, LogicalVolume>> {
+    if (this.#group === "") throw new Error("AETHER_LVM names no volume group; set it again, and restart the agent");
+    const columns = ["--separator", "|", "--options", "lv_name,lv_size,origin_size,lv_tags"];
+    const table = await lvm("lvs", "--noheadings", "--units", "b", ...columns, this.#group);
+    return new Map(
+      [...table.matchAll(/(\S+)\|(\d+)B\|(\d*)B? *\|(\S*)/g)].map(([, name = "", bytes, originBytes, tags = ""]) => [
+        name,
+        {
+          bytes: Number((!this.#pool && Number(originBytes)) || bytes),
+          type: tags.split(",").includes("folder") ? "folder" : "device",
+          at: Number(/at=(\d+)/.exec(tags)?.[1] ?? 0),
+        },
+      ]),
+    );
+  }
+
+  #activate = (...names: readonly string[]) =>
+    lvm("lvchange", "--yes", "--activate", "y", "--ignoreactivationskip", ...names.map((name) => `${this.#group}/${name}`));
+  #device = (name: string): string => `/dev/${this.#group}/${name}`;
+  #mountPoint = (name: string): string => `/run/aether-lvm/${this.#group}/${name.replace(/^aether\./, "")}`;
+}
+
+const isMounted = async (point: string): Promise<boolean> => (await readFile("/proc/mounts", "utf8")).includes(` ${point} `);

@@ -1,0 +1,146 @@
+/** A machine's volume as one qcow2 image in a folder, with its snapshots inside. Commands: qemu-img(1) and the QMP reference. */
+import { join } from "node:path";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool, ToolError } from "../../workloads/runtime/tool.ts";
+import { askMonitor } from "../../workloads/runtime/vm/qmp.ts";
+import { checkedName, hasSnapshot, noData, noSnapshot, slow, type Hold, type OpenSnapshot, type Snapshot } from "./content.ts";
+import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
+import { wholeMiB } from "./shape.ts";
+
+interface ImageInfo {
+  readonly "virtual-size": number;
+  readonly snapshots?: readonly { readonly name: string; readonly "date-sec": number }[];
+}
+
+/** What the runtime leaves in the folder: how to reach the QEMU that has opened the image last. */
+export interface MonitorNote {
+  readonly runFolder: string;
+  readonly device: string;
+}
+
+export const imageIn = (folder: string): string => join(folder, "disk.qcow2");
+export const monitorNoteIn = (folder: string): string => join(folder, "monitor");
+/** A complete raw image, which is the volume's content from the moment that it has this name. */
+const restoredIn = (folder: string): string => join(folder, "restored.raw");
+const readingIn = (folder: string, name: string): string => join(folder, `read-${name}`);
+/** qemu-img would take a number for a snapshot's id. */
+const prefix = "aether-";
+
+const qemuImg = (...words: readonly string[]) => runTool("qemu-img", words, slow);
+const infoOf = async (image: string, format = "qcow2") =>
+  JSON.parse(await qemuImg("info", "-U", "-f", format, "--output=json", image)) as ImageInfo;
+
+export class Qcow2Driver implements DiskDriver {
+  readonly placeOf?: (id: string) => Promise<string>;
+  readonly #folders: DiskDriver;
+
+  /** `folders` keeps the folder of each image. The runtime makes the image at the first start. */
+  constructor(folders: DiskDriver) {
+    this.#folders = folders;
+    if (folders.placeOf !== undefined) this.placeOf = folders.placeOf.bind(folders);
+  }
+
+  probe = async (): Promise<string | null> => (await obstacleOf(qemuImg("--version"))) ?? this.#folders.probe();
+  has = (id: string): Promise<boolean> => this.#folders.has(id);
+  attachReader = (id: string): Promise<Disk> => this.#folders.attachReader(id);
+  delete = (id: string): Promise<void> => this.#folders.delete(id);
+
+  async attach(id: string, sizeBytes: number): Promise<Disk> {
+    const disk = await this.#folders.attach(id, sizeBytes, "folder");
+    await finishRestore(disk.path);
+    return disk;
+  }
+
+  async takeSnapshot(id: string, name: string): Promise<void> {
+    const folder = await this.#folderOf(id);
+    await finishRestore(folder);
+    if (!(await isFile(imageIn(folder)))) throw noData(id);
+    if (!(await hasSnapshot(this, id, name))) await change(folder, "-c", "blockdev-snapshot-internal-sync", name);
+  }
+
+  async listSnapshots(id: string): Promise<readonly Snapshot[]> {
+    const image = imageIn(await this.#folderOf(id));
+    const { snapshots = [] } = (await isFile(image)) ? await infoOf(image) : {};
+    return snapshots.flatMap(({ name, "date-sec": seconds }) =>
+      name.startsWith(prefix) ? { name: name.slice(prefix.length), at: seconds * 1_000 } : [],
+    );
+  }
+
+  /** As a sparse raw file, like a machine's disk in a folder. A running machine does not write to a snapshot's clusters. */
+  async openSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<OpenSnapshot> {
+    const [folder, path] = [await this.#folderOf(id), readingIn(await this.#folderOf(id), checkedName(name))];
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    await makeFolder(path);
+    await hold((over) => extract(folder, name, join(path, "disk.raw"), over));
+    return { type: "folder", path, close: () => removeFolder(path) };
+  }
+
+  async deleteSnapshot(id: string, name: string): Promise<void> {
+    const folder = await this.#folderOf(id);
+    await removeFolder(readingIn(folder, checkedName(name)));
+    if (await hasSnapshot(this, id, name)) await change(folder, "-d", "blockdev-snapshot-delete-internal-sync", name);
+  }
+
+  /** `qemu-img snapshot -a` is not atomic, so the snapshot is restored like a backup. */
+  async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    const folder = await this.#folderOf(id);
+    await this.replace(id, 0, "folder", ({ path }) => hold((over) => extract(folder, name, join(path, "disk.raw"), over)));
+  }
+
+  async replace(id: string, sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    const isNew = !(await this.has(id));
+    // An empty folder would count as the volume's data.
+    if (isNew) await this.#folders.replace(id, sizeBytes, "folder", ({ path }) => stage(path, path, fill));
+    const { path: folder } = await this.attach(id, sizeBytes);
+    if (!isNew) await withScratch(folder, (draft) => stage(draft, folder, fill));
+    await finishRestore(folder);
+  }
+
+  #folderOf = async (id: string): Promise<string> => (await this.#folders.attachReader(id)).path;
+}
+
+async function stage(draft: string, folder: string, fill: (stage: Disk) => Promise<void>): Promise<void> {
+  const raw = join(draft, "disk.raw");
+  await fill({ type: "folder", path: draft });
+  if (!(await isFile(raw))) throw new Error("this is not a machine's disk: it has no file disk.raw");
+  await runTool("sync", ["--", raw], slow);
+  await move(raw, restoredIn(folder));
+}
+
+/** An image with snapshots is overwritten, which keeps them. That starts again after a crash. */
+async function finishRestore(folder: string): Promise<void> {
+  const [image, raw] = [imageIn(folder), restoredIn(folder)];
+  if (!(await isFile(raw))) return;
+  const convert = (to: string, ...options: readonly string[]) =>
+    qemuImg("convert", "-t", "writeback", ...options, "-f", "raw", "-O", "qcow2", raw, to);
+  if ((await isFile(image)) && (await infoOf(image).catch(() => null))?.snapshots !== undefined) {
+    await growImage(image, (await infoOf(raw, "raw"))["virtual-size"]);
+    await convert(image, "-n");
+  } else await convert(`${image}.new`).then(() => move(`${image}.new`, image));
+  await runTool("rm", ["--", raw]);
+  await runTool("sync", ["--", folder]);
+}
+
+export async function growImage(image: string, bytes: number): Promise<void> {
+  if ((await infoOf(image))["virtual-size"] < bytes) await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
+}
+
+async function extract(folder: string, name: string, raw: string, signal?: AbortSignal): Promise<void> {
+  const words = ["convert", "-U", "-f", "qcow2", "-l", `snapshot.name=${prefix}${name}`, "-O", "raw", imageIn(folder), raw];
+  await runTool("qemu-img", words, { ...slow, ...(signal && { signal }) });
+}
+
+/** QEMU locks the image while the machine runs. Then it is asked to do it. */
+async function change(folder: string, option: "-c" | "-d", command: string, name: string): Promise<void> {
+  try {
+    await qemuImg("snapshot", option, `${prefix}${name}`, imageIn(folder));
+  } catch (error) {
+    if (!(error instanceof ToolError) || !/Failed to get .*lock/.test(error.message)) throw error;
+    const note = textIn(monitorNoteIn(folder));
+    if (note === "") throw error;
+    const { runFolder, device } = JSON.parse(note) as MonitorNote;
+    await askMonitor(runFolder, command, AbortSignal.timeout(300_000), { device, name: `${prefix}${name}` });
+  }
+}

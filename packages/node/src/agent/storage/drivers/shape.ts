@@ -1,0 +1,18 @@
+/** Size and type of volumes on ZFS and LVM. */
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { slow, type Disk } from "./content.ts";
+
+const MiB = 2 ** 20;
+
+/** A multiple of every block size, with room for a file system's own data. */
+export const wholeMiB = (bytes: number): number => Math.max(8, Math.ceil(bytes / MiB)) * MiB;
+
+/** A volume keeps the type that it was made with. Only a machine can use both. */
+export function checkType(id: string, type: Disk["type"], prefer: Disk["type"]): void {
+  if (type === "device" && prefer === "folder")
+    throw new Error(`the volume ${id} is a virtual machine's disk and cannot be a folder; give the new volume another name`);
+}
+
+export async function copyDevice(from: string, to: string): Promise<void> {
+  await runTool("dd", [`if=${from}`, `of=${to}`, "bs=1M", "conv=notrunc,fsync"], slow);
+}

@@ -1,0 +1,69 @@
+/**
+ * Volumes in a folder that an operator has mounted: AETHER_SHARED, or a volume's `location`. Only an operator makes its child
+ * `aether-volumes`, so a bare mount point lacks it. Child processes touch it, because a file server or a disk can hang.
+ */
+import { isAbsolute, join } from "node:path";
+import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import {
+  companionsOf,
+  finishRestore,
+  FolderContent,
+  isFolder,
+  makeFolder,
+  removeFolder,
+  restoredFolder,
+} from "./folder-content.ts";
+
+export class SharedDriver extends FolderContent implements DiskDriver {
+  readonly #root: string;
+
+  constructor(mount = process.env["AETHER_SHARED"] ?? "") {
+    super();
+    this.#root = join(mount, "aether-volumes");
+  }
+
+  probe(): Promise<string | null> {
+    return obstacleOf(this.placeOf(""));
+  }
+
+  async has(id: string): Promise<boolean> {
+    const place = await this.placeOf(id);
+    return (await isFolder(restoredFolder(place))) || isFolder(place);
+  }
+
+  async attach(id: string, _sizeBytes: number): Promise<Disk> {
+    const path = await this.placeOf(id);
+    await finishRestore(path);
+    await makeFolder(path);
+    return { type: "folder", path };
+  }
+
+  async delete(id: string): Promise<void> {
+    const place = await this.placeOf(id);
+    for (const path of [...companionsOf(place), place]) await removeFolder(path);
+  }
+
+  async placeOf(id: string): Promise<string> {
+    if (!isAbsolute(this.#root)) throw new Error("AETHER_SHARED names no absolute path");
+    if (await isFolder(this.#root)) return join(this.#root, id);
+    throw new Error(`there is no folder ${this.#root}; mount the share or disk, and make that folder on it once`);
+  }
+
+  protected locate(id: string): Promise<string> {
+    return this.placeOf(id);
+  }
+}
+
+/** On a disk of this node that auctions do not count. A refusal sends the instance to another node. */
+export class LocatedDriver extends SharedDriver {
+  override async attach(id: string, sizeBytes: number): Promise<Disk> {
+    if (!(await this.has(id))) {
+      const root = await this.placeOf("");
+      const [blocks = 0, blockBytes = 0] = (await runTool("stat", ["-f", "-c", "%a %S", "--", root])).split(" ").map(Number);
+      if (blocks * blockBytes < sizeBytes)
+        throw new Error(`${root} has ${Math.floor((blocks * blockBytes) / 2 ** 20)} MiB free, which is too little for ${id}`);
+    }
+    return super.attach(id, sizeBytes);
+  }
+}

@@ -1,0 +1,106 @@
+/** zfs-fuse in the test guest has no zvols. Scripts stand in for zfs(8) and udev's zvol_id, and know only the manual's forms. */
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import type { Records } from "../replication/records.ts";
+import { ZfsMirror } from "../replication/zfs-mirror.ts";
+import { ZfsDriver } from "./zfs.ts";
+
+/** The device `zdN` holds its size, and `zdN.name` what the kernel calls it. `cases` come before the usual ones. */
+function fakeZfs(cases: string) {
+  const folder = mkdtempSync(join(tmpdir(), "aether-zfs-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const script = `#!/bin/sh
+cd "$(dirname "$0")"
+echo "$*" >>calls
+case "$*" in
+  ${cases}
+  "list -H -o name -t filesystem,volume -r tank") find tank ;;
+  "get -H -p -o value type "*) echo volume ;;
+  "get -H -p -o value volsize tank/vm") cat zd0 ;;
+  *) exit 2 ;;
+esac`;
+  writeFileSync(join(folder, "zfs"), script, { mode: 0o700 });
+  writeFileSync(join(folder, "zvol_id"), '#!/bin/sh\nexec cat "$1.name"', { mode: 0o700 });
+  mkdirSync(join(folder, "tank"));
+  vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
+  const addDevice = (device: string, dataset: string, link?: string): void => {
+    writeFileSync(join(folder, device), `${2 ** 30}`);
+    writeFileSync(join(folder, `${device}.name`), dataset);
+    if (link !== undefined) symlinkSync(`../${device}`, join(folder, link));
+  };
+  const calls = (verb: string) =>
+    readFileSync(join(folder, "calls"), "utf8")
+      .split("\n")
+      .filter((line) => line.startsWith(verb));
+  return { folder, addDevice, calls, driver: new ZfsDriver("tank", folder) };
+}
+
+const snapshots = (dataset: string, name: string): string =>
+  `"get -H -p -r "*" ${dataset}") printf '${dataset}@${name}\\tguid\\t7\\n' ;;`;
+const recordsOf = (...contents: readonly (readonly [string, Buffer | string])[]): Records => {
+  const queue = contents.map(([type, content]) => ({ type, content: Buffer.from(content) }));
+  return { read: async () => queue.shift(), write: async () => undefined, end: async () => undefined } as unknown as Records;
+};
+const { signal } = new AbortController();
+
+it("a machine's zvol is made in whole blocks with its partitions hidden, awaited, grown and never shrunk", async () => {
+  const { driver } = fakeZfs(`
+  "create -s -o volmode=dev -V "*) echo $6 >zd0; echo $7 >zd0.name; (sleep 0.3; ln -s ../zd0 $7) >/dev/null 2>&1 & ;;
+  "set volsize="*" tank/vm") echo $2 | cut -d= -f2 >zd0 ;;`);
+  const mibAfter = async (bytes: number) =>
+    Number(readFileSync((await driver.attach("vm", bytes, "device")).path, "utf8")) / 2 ** 20;
+  expect([await mibAfter(1e7), await mibAfter(1e8), await mibAfter(1e7)]).toEqual([10, 96, 96]);
+  await expect(driver.attach("vm", 1e7, "folder")).rejects.toThrow("cannot be a folder");
+});
+
+it("a link that udev has not yet corrected after a rename is not handed to a machine", async () => {
+  const { driver, addDevice, folder } = fakeZfs("");
+  addDevice("zd0", "tank/vm:aside-1", "tank/vm");
+  addDevice("zd16", "tank/vm");
+  writeFileSync(join(folder, "zvol_id"), `#!/bin/sh\ncat "$1.name"; ln -sfn ../zd16 ${folder}/tank/vm`);
+  expect(readFileSync(`${realpathSync((await driver.attachReader("vm")).path)}.name`, "utf8")).toBe("tank/vm");
+});
+
+it("data is set aside only when the kernel has renamed its device, which it does in the background", async () => {
+  const { driver, addDevice, folder } = fakeZfs(
+    `"rename tank/vm "*) (sleep 0.5; echo $3 >zd0.name; mv $2 $3) >/dev/null 2>&1 & ;;`,
+  );
+  addDevice("zd0", "tank/vm", "tank/vm");
+  await new ZfsMirror(join(folder, "vm"), "vm", driver).setAside();
+  expect(readFileSync(join(folder, "zd0.name"), "utf8")).toMatch(/^tank\/vm:aside-/);
+});
+
+it("the clone that reads a snapshot hides its partitions too", async () => {
+  const { driver, addDevice, calls } = fakeZfs(`${snapshots("tank/vm", "daily")}
+  "clone "*) for clone; do :; done; ln -s ../zd16 $clone ;;`);
+  addDevice("zd0", "tank/vm", "tank/vm");
+  addDevice("zd16", "tank/vm:read-daily");
+  await driver.openSnapshot("vm", "daily");
+  expect(calls("clone")).toEqual(["clone -o readonly=on -o volmode=dev tank/vm@daily tank/vm:read-daily"]);
+});
+
+it.each([
+  ["a zvol", 3, "-o volmode=dev "],
+  ["a file system", 2, ""],
+])("a replica of %s is received whole, also from small pieces", async (_, type, options) => {
+  const { driver, calls, folder } = fakeZfs(`"receive "*) cat >received ;;`);
+  const stream = Buffer.alloc(400, "stream");
+  stream.writeUInt32LE(type, 32);
+  const chunks = [stream.subarray(0, 20), stream.subarray(20, 350), stream.subarray(350)].map(
+    (bytes) => ["chunk", bytes] as const,
+  );
+  await new ZfsMirror(join(folder, "vm"), "vm", driver).receive(recordsOf(["draft", "full"], ...chunks, ["done", ""]), signal);
+  expect(calls("receive")).toEqual([`receive -u -F ${options}tank/vm:incoming`]);
+  expect(readFileSync(join(folder, "received"))).toEqual(stream);
+});
+
+it("a copy is sent without -I and -R, which damage encrypted snapshots before OpenZFS 2.2.8", async () => {
+  const { driver, addDevice, calls, folder } = fakeZfs(`${snapshots("tank/vm", "aether_copy_1")}
+  "snapshot "* | "send "* | "destroy "* | *" referenced "*) ;;`);
+  addDevice("zd0", "tank/vm", "tank/vm");
+  const source = { maxPauseMs: 0, writer: () => undefined };
+  await new ZfsMirror(join(folder, "vm"), "vm", driver).send(recordsOf(["have", "7"], ["done", ""]), source, signal);
+  expect(calls("send")).toEqual([expect.stringMatching(/^send -i tank\/vm@aether_copy_1 tank\/vm@\S+$/)]);
+});

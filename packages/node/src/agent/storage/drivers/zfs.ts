@@ -1,0 +1,246 @@
+/** Volumes as children of the dataset that AETHER_ZFS names: file systems with a quota, or sparse zvols for machines. */
+import { realpath } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { obstacleOf, runTool, tolerate, ToolError } from "../../workloads/runtime/tool.ts";
+import {
+  checkedName,
+  hasSnapshot,
+  isSnapshotName,
+  noData,
+  noSnapshot,
+  slow,
+  type OpenSnapshot,
+  type Room,
+  type Snapshot,
+} from "./content.ts";
+import { copyTree } from "./folder-content.ts";
+import { checkType, copyDevice, wholeMiB } from "./shape.ts";
+
+export const zfs = (...words: readonly string[]) => runTool("zfs", words);
+export const property = (name: string, dataset: string) => zfs("get", "-H", "-p", "-o", "value", name, dataset);
+
+/** The node must not see a guest's partitions: its LVM would activate the guest's volume groups, and hold the zvol for good. */
+export const hidePartitions = ["-o", "volmode=dev"] as const;
+
+export class ZfsDriver implements DiskDriver {
+  readonly #parent: string;
+  readonly #devices: string;
+
+  constructor(parent = process.env["AETHER_ZFS"] ?? "", devices = "/dev/zvol") {
+    this.#parent = parent;
+    this.#devices = devices;
+  }
+
+  /** No id has a colon, so `ID:ROLE` is free for the datasets that belong to a volume. */
+  datasetOf = (id: string, role?: string): string => `${this.#parent}/${id}${role === undefined ? "" : `:${role}`}`;
+
+  probe(): Promise<string | null> {
+    return obstacleOf(this.datasets().then(() => mountPoint(this.#parent)));
+  }
+
+  async has(id: string): Promise<boolean> {
+    const all = this.#parent === "" ? [] : await this.datasets();
+    return all.includes(this.datasetOf(id)) || all.includes(this.datasetOf(id, "restored"));
+  }
+
+  async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
+    await this.#finishRestore(id);
+    const dataset = this.datasetOf(id);
+    if (!(await this.#exists(dataset))) await create(dataset, sizeBytes, prefer);
+    checkType(id, await typeOf(dataset), prefer);
+    await grow(dataset, wholeMiB(sizeBytes));
+    return this.#open(dataset);
+  }
+
+  attachReader = (id: string): Promise<Disk> => this.#open(this.datasetOf(id));
+
+  /** With its snapshots. ZFS refuses while one of them has a clone of an operator's. */
+  async delete(id: string): Promise<void> {
+    const ours = (await this.datasets()).filter((name) => name.startsWith(this.datasetOf(id, "")) && !name.includes(":aside-"));
+    for (const dataset of [...ours, this.datasetOf(id)]) await this.destroy(dataset);
+  }
+
+  async poolRoom(): Promise<Room> {
+    const [freeBytes, usedBytes] = [await property("available", this.#parent), await property("used", this.#parent)];
+    return { freeBytes: Number(freeBytes), totalBytes: Number(freeBytes) + Number(usedBytes) };
+  }
+
+  async takeSnapshot(id: string, name: string): Promise<void> {
+    await this.#finishRestore(id);
+    if (!(await this.#exists(this.datasetOf(id)))) throw noData(id);
+    if (!(await hasSnapshot(this, id, name))) await zfs("snapshot", `${this.datasetOf(id)}@${name}`);
+  }
+
+  async listSnapshots(id: string): Promise<readonly Snapshot[]> {
+    return (await this.snapshotsOf(this.datasetOf(id))).flatMap(({ name, at }) => (isSnapshotName(name) ? { name, at } : []));
+  }
+
+  /** A clone serves file systems and zvols alike, whatever `snapdir` and `snapdev` say. */
+  async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    const clone = this.datasetOf(id, `read-${name}`);
+    const options = ["-o", "readonly=on", ...((await typeOf(this.datasetOf(id))) === "device" ? hidePartitions : [])];
+    if (!(await this.#exists(clone))) await zfs("clone", ...options, `${this.datasetOf(id)}@${name}`, clone);
+    return { ...(await this.#open(clone)), close: () => this.destroy(clone) };
+  }
+
+  async deleteSnapshot(id: string, name: string): Promise<void> {
+    await this.destroy(this.datasetOf(id, `read-${checkedName(name)}`));
+    if (await hasSnapshot(this, id, name)) await whenIdle("destroy", `${this.datasetOf(id)}@${name}`);
+  }
+
+  /** `zfs rollback` would destroy later snapshots, so an earlier one is copied. */
+  async rollBack(id: string, name: string): Promise<void> {
+    const dataset = this.datasetOf(id);
+    await this.#finishRestore(id);
+    if ((await this.snapshotsOf(dataset)).at(-1)?.name === checkedName(name)) return whenIdle("rollback", `${dataset}@${name}`);
+    const old = await this.openSnapshot(id, name);
+    try {
+      await this.replace(id, await sizeOf(dataset), old.type, (stage) => copy(old, stage));
+    } finally {
+      await old.close();
+    }
+  }
+
+  async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    const [dataset, draft] = [this.datasetOf(id), this.datasetOf(id, "draft")];
+    await this.#finishRestore(id);
+    if ((await this.#exists(dataset)) && (await typeOf(dataset)) !== type) throw new Error(`the volume ${id} is no ${type}`);
+    await this.destroy(draft);
+    try {
+      await create(draft, sizeBytes, type);
+      await fill(await this.#open(draft));
+      await seal(await this.#open(draft), draft);
+      await rename(draft, this.datasetOf(id, "restored"));
+    } finally {
+      await this.destroy(draft);
+    }
+    await this.#finishRestore(id);
+  }
+
+  async destroy(dataset: string): Promise<void> {
+    if (await this.#exists(dataset)) await whenIdle("destroy", "-r", dataset);
+  }
+
+  /** The kernel renames a zvol's device in the background. Until then the old name would still lead to it, and pass every check. */
+  async awaitRenamed(dataset: string): Promise<void> {
+    if ((await typeOf(dataset)) === "device") await awaitLink(this.#devices, dataset);
+  }
+
+  /** Fails while the pool is not imported, so that its volumes do not count as deleted. */
+  async datasets(): Promise<readonly string[]> {
+    if (this.#parent === "") throw new Error("AETHER_ZFS names no dataset");
+    return (await zfs("list", "-H", "-o", "name", "-t", "filesystem,volume", "-r", this.#parent)).split("\n");
+  }
+
+  /** All of them, the oldest first. */
+  async snapshotsOf(dataset: string): Promise<readonly (Snapshot & { readonly guid: string })[]> {
+    if (!(await this.#exists(dataset))) return [];
+    const table = await zfs("get", "-H", "-p", "-r", "-o", "name,property,value", "creation,createtxg,guid", dataset);
+    const cells = new Map(table.split("\n").map((line) => [line.slice(0, line.lastIndexOf("\t")), line.split("\t")[2] ?? ""]));
+    const names = [...cells.keys()].filter((key) => key.startsWith(`${dataset}@`) && key.endsWith("\tguid"));
+    const cell = (name: string, column: string): string => cells.get(`${dataset}@${name}\t${column}`) ?? "";
+    return names
+      .map((key) => key.slice(dataset.length + 1, key.indexOf("\t")))
+      .toSorted((a, b) => Number(cell(a, "createtxg")) - Number(cell(b, "createtxg")))
+      .map((name) => ({ name, at: Number(cell(name, "creation")) * 1_000, guid: cell(name, "guid") }));
+  }
+
+  /** Snapshots belong to their dataset, so one that has some is overwritten. That starts again after a crash. */
+  async #finishRestore(id: string): Promise<void> {
+    const [dataset, restored] = [this.datasetOf(id), this.datasetOf(id, "restored")];
+    if (!(await this.#exists(restored))) return;
+    if ((await this.snapshotsOf(dataset)).length === 0) {
+      await this.destroy(dataset);
+      return rename(restored, dataset);
+    }
+    await grow(dataset, await sizeOf(restored));
+    const target = await this.#open(dataset);
+    if (target.type === "folder") await runTool("find", [target.path, "-mindepth", "1", "-delete"], slow);
+    await seal(target, dataset);
+    await copy(await this.#open(restored), target);
+    await seal(target, dataset);
+    await this.destroy(restored);
+  }
+
+  async #open(dataset: string): Promise<Disk> {
+    if ((await typeOf(dataset)) === "device") return { type: "device", path: await awaitLink(this.#devices, dataset) };
+    if ((await property("mounted", dataset)) !== "yes") await zfs("mount", dataset);
+    return { type: "folder", path: await mountPoint(dataset) };
+  }
+
+  #exists = async (dataset: string): Promise<boolean> => (await this.datasets()).includes(dataset);
+}
+
+const create = (dataset: string, bytes: number, type: Disk["type"]) =>
+  zfs(
+    "create",
+    ...(type === "device" ? ["-s", ...hidePartitions, "-V", String(wholeMiB(bytes))] : ["-o", `refquota=${wholeMiB(bytes)}`]),
+    dataset,
+  );
+
+const typeOf = async (dataset: string): Promise<Disk["type"]> =>
+  (await property("type", dataset)) === "volume" ? "device" : "folder";
+const sizeProperty = async (dataset: string): Promise<string> => ((await typeOf(dataset)) === "device" ? "volsize" : "refquota");
+const sizeOf = async (dataset: string): Promise<number> => Number(await property(await sizeProperty(dataset), dataset));
+
+async function grow(dataset: string, bytes: number): Promise<void> {
+  if ((await sizeOf(dataset)) < bytes) await zfs("set", `${await sizeProperty(dataset)}=${bytes}`, dataset);
+}
+
+const copy = (from: Disk, to: Disk): Promise<void> => (from.type === "folder" ? copyTree : copyDevice)(from.path, to.path);
+
+/** Taking a snapshot waits until all earlier writes are in the pool, and their space is counted. */
+async function seal({ type, path }: Disk, dataset: string): Promise<void> {
+  if (type === "device") await runTool("sync", ["--", path], slow);
+  await zfs("snapshot", `${dataset}@aether_sync`).catch(tolerate(/already exists/));
+  await whenIdle("destroy", `${dataset}@aether_sync`);
+}
+
+/** It is left unmounted. A rename that fails mounts it again, so each try would find it busy from its own unmount. */
+async function rename(from: string, to: string): Promise<void> {
+  if ((await property("mounted", from)) === "yes") await whenIdle("unmount", from);
+  await whenIdle("rename", from, to);
+}
+
+/** A dataset stays busy for a moment after its last user has gone. */
+export async function whenIdle(...words: readonly string[]): Promise<void> {
+  for (let tries = 0; tries < 20; tries += 1) {
+    if ((await zfs(...words).catch(tolerate(/is busy/))) !== null) return;
+    await sleep(500);
+  }
+  await zfs(...words).catch((error: unknown) => {
+    tolerate(/is busy/)(error);
+    const hint = "if it is a machine's disk, see with `lsblk /dev/zd*` whether the node's LVM or RAID holds it";
+    throw new ToolError(`${(error as ToolError).message}; ${hint}`, (error as ToolError).exitCode);
+  });
+}
+
+async function mountPoint(dataset: string): Promise<string> {
+  const path = await property("mountpoint", dataset);
+  if (path.startsWith("/")) return path;
+  throw new Error(`${dataset} has no mount point; run \`zfs set mountpoint=/srv/aether ${dataset}\``);
+}
+
+/** udev makes the link after `zfs create` has returned. After a rename the link leads to the former holder of the name for a while. */
+async function awaitLink(devices: string, dataset: string): Promise<string> {
+  const path = `${devices}/${dataset}`;
+  for (let tries = 0; tries < 300; tries += 1) {
+    const device = await realpath(path).catch(() => null);
+    if (device !== null && (await isDeviceOf(dataset, device))) return path;
+    await sleep(100);
+  }
+  throw new Error(`${path} did not lead to its zvol within 30 s; check that udev runs and has the rules of ZFS`);
+}
+
+/** Asks the kernel, with the helper of udev's rule. Where a distribution keeps that elsewhere, the link has to be trusted. */
+async function isDeviceOf(dataset: string, device: string): Promise<boolean> {
+  for (const program of ["zvol_id", "/usr/lib/udev/zvol_id", "/lib/udev/zvol_id"]) {
+    const name = await runTool(program, [device])
+      .catch(tolerate(/is not installed/))
+      .catch(() => "");
+    if (name !== null) return name === dataset;
+  }
+  return true;
+}

@@ -1,0 +1,199 @@
+/** Plays this node's part for each replicated volume of its view: primary, replica, or neither any more. One step at a time for a volume. */
+import { isDeepStrictEqual } from "node:util";
+import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
+import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
+import type { CopyOrder, Holders, VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
+import type { AgentPorts } from "../../ports.ts";
+import { locateVolume } from "../volumes/volumes.ts";
+import { DataNotes } from "../drivers/data-notes.ts";
+import { claimEpoch, markOf, ownThreads } from "../drivers/epoch-mark.ts";
+import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
+import { ZfsDriver } from "../drivers/zfs.ts";
+import type { Launcher } from "../../workloads/runtime/launcher.ts";
+import type { DiskDriver, Task } from "../../workloads/runtime/runtime.ts";
+import type { StreamEnd } from "../../workloads/streams/stream-end.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import { volumeIdsOf } from "../../workloads/tasks/view.ts";
+import { fileMirror } from "./file-mirror.ts";
+import type { Mirror } from "./mirror.ts";
+import { thaw } from "./pause.ts";
+import { Records } from "./records.ts";
+import { ZfsMirror } from "./zfs-mirror.ts";
+
+export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
+  readonly node: string;
+  readonly dataDir: string;
+  readonly launcher: Pick<Launcher, "locate">;
+  readonly driver: (storage: Storage) => Promise<DiskDriver>;
+  readonly tasks: () => readonly Task[];
+  readonly onChange: () => void;
+}
+
+/** It lasts as long as its order's index. */
+interface Part {
+  readonly index: number;
+  readonly storage: Storage;
+  readonly over: AbortController;
+  holders: Holders;
+  report?: HolderReport;
+  fault?: string;
+  copy?: AbortController;
+}
+
+const lookMs = 2_000;
+const leftoversMax = 8;
+
+export class Replicator {
+  readonly #o: ReplicatorOptions;
+  readonly #parts = new Map<string, Part>();
+  readonly #steps = new Map<string, Promise<unknown>>();
+  readonly #timer = setInterval(() => this.#lookAgain(), lookMs).unref();
+
+  constructor(options: ReplicatorOptions) {
+    this.#o = options;
+  }
+
+  obey(orders: ReadonlyMap<string, VolumeOrder>): void {
+    for (const [id, { index, over }] of this.#parts) {
+      if (orders.get(id)?.index === index && orders.get(id)?.holders !== undefined) continue;
+      over.abort(new Error("the volume's order has changed"));
+      this.#parts.delete(id);
+    }
+    for (const [id, { wanted, index, holders, ...storage }] of orders) {
+      if (wanted !== "kept" || holders === undefined) continue;
+      const known = this.#parts.get(id);
+      const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
+      this.#parts.set(id, part);
+      if (known === undefined) this.#settle(id, part);
+    }
+  }
+
+  /** Receipts by thing. */
+  get states(): Readonly<Record<string, HolderReport>> {
+    return Object.fromEntries([...this.#parts].flatMap(([id, { report }]) => (report ? [[`volume/${id}`, report]] : [])));
+  }
+
+  /** Resolves after the volume's steps under way. */
+  idle = (id: string): Promise<void> => this.#inTurn(id, () => Promise.resolve());
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.obey(new Map());
+    await Promise.allSettled(this.#steps.values());
+  }
+
+  /** One end of a copy. */
+  async serve(end: StreamEnd, { t, volume: id, index, maxPauseMs }: CopyOrder): Promise<void> {
+    const part = this.#parts.get(id);
+    if (
+      part?.index !== index ||
+      part.holders.promoting ||
+      part.holders[t === "volume-send" ? "primary" : "replica"] !== this.#o.node
+    )
+      throw new Error("its view gives it no such part in this copy");
+    part.copy?.abort(new Error("another copy has begun"));
+    const copy = (part.copy = new AbortController());
+    void end.closed.then(() => copy.abort());
+    const signal = AbortSignal.any([part.over.signal, copy.signal]);
+    const records = new Records(end, signal);
+    end.send({ t: "opened" });
+    await this.#inTurn(id, async () => {
+      signal.throwIfAborted();
+      const mirror = await this.#mirrorOf(id, part.storage);
+      if (t === "volume-receive") {
+        const other = await this.#otherWriter(mirror);
+        if (other !== undefined)
+          throw new Error(
+            `${other} writes to ${mirror.place} too; give each node a disk of its own there. ` +
+              `If the disk has moved here, delete ${notesOf(mirror).fileOf("node", other)}`,
+          );
+        return claimSendersEpoch(records, mirror).then(() => mirror.receive(records, signal));
+      }
+      if (!(await mirror.hasData())) throw new Error("the volume's data is missing");
+      await records.write("epoch", JSON.stringify(await markOf(mirror.place)));
+      const writer = () => this.#writers(id).find(({ pid }) => pid !== undefined);
+      end.send({ t: "copied", ...(await mirror.send(records, { maxPauseMs, writer }, signal)) });
+    });
+    // The primary has the last word.
+    if (t === "volume-receive") await end.closed;
+  }
+
+  /** A task may have ended, or an operator may have deleted a leftover. */
+  #lookAgain(): void {
+    for (const [id, part] of this.#parts) if (part.report?.leftovers.length !== 0 && !this.#steps.has(id)) this.#settle(id, part);
+  }
+
+  #settle(id: string, part: Part): void {
+    this.#inTurn(id, async () => {
+      const report = part.over.signal.aborted ? undefined : await this.#arrange(id, part);
+      if (report === undefined || isDeepStrictEqual(report, part.report)) return;
+      part.report = report;
+      this.#o.onChange();
+    }).catch((error: unknown) => {
+      if (part.fault !== reasonOf(error)) this.#o.log.warn("volume-stuck", { volume: id, why: reasonOf(error) });
+      part.fault = reasonOf(error);
+    });
+  }
+
+  /** Undefined while a task has data that is not the primary's any more. */
+  async #arrange(id: string, { index, storage, holders, over, report }: Part): Promise<HolderReport | undefined> {
+    const { node, dataDir } = this.#o;
+    const [mirror, isReplica, { promoted }] = [await this.#mirrorOf(id, storage), holders.replica === node, holders];
+    let unpacked = report?.unpacked;
+    if (report === undefined) this.#writers(id).forEach(thaw);
+    if (holders.primary === node) {
+      if (promoted !== null && (await mirror.hasData())) {
+        await notePromotion(dataDir, id, promoted);
+        if (compareEpochs(await markOf(mirror.place), promoted) < 0) await claimEpoch(mirror.place, promoted);
+        await mirror.dropCopy();
+      }
+    } else if (this.#writers(id).length > 0) return undefined;
+    else if (!(isReplica && holders.promoting) && (await this.#otherWriter(mirror)) !== undefined)
+      return { index, leftovers: [] };
+    else if (isReplica && holders.promoting)
+      unpacked ??= await mirror.promote(index, over.signal).then(
+        () => true as const,
+        (error: unknown) => ({ fault: reasonOf(error) }),
+      );
+    else {
+      await forgetPromotion(dataDir, id);
+      await mirror.setAside();
+      await notesOf(mirror).set("began", null);
+      if (!isReplica && holders.superseded) await mirror.dropCopy();
+    }
+    const { aside, copy } = await mirror.remains();
+    return { index, leftovers: [...aside, ...(isReplica ? [] : copy)].slice(-leftoversMax), ...(unpacked && { unpacked }) };
+  }
+
+  async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
+    const { disks, place } = await locateVolume({ runtimes: this.#o, dataDir: this.#o.dataDir }, id, storage);
+    return disks instanceof ZfsDriver ? new ZfsMirror(place, id, disks) : fileMirror(place);
+  }
+
+  /** Two nodes may see one disk at a `location`. What lies there is then the primary's live data, and not this node's to set aside. */
+  async #otherWriter(mirror: Mirror): Promise<string | undefined> {
+    return (await notesOf(mirror).values("node")).find((node) => node !== this.#o.node);
+  }
+
+  #writers(id: string) {
+    return this.#o.tasks().flatMap((task) => (volumeIdsOf(task).includes(id) ? this.#o.launcher.locate(task) : []));
+  }
+
+  #inTurn(id: string, step: () => Promise<void>): Promise<void> {
+    const done: Promise<void> = (this.#steps.get(id) ?? Promise.resolve()).then(step, step).finally(() => {
+      if (this.#steps.get(id) === done) this.#steps.delete(id);
+    });
+    this.#steps.set(id, done);
+    return done;
+  }
+}
+
+const notesOf = ({ place }: Mirror): DataNotes => new DataNotes({ place, files: ownThreads });
+
+/** Like a start, so the replica refuses a primary that a later one has followed. */
+async function claimSendersEpoch(records: Records, { place }: Mirror): Promise<void> {
+  const { generation, index } = JSON.parse((await records.read("epoch")).content.toString()) as Epoch;
+  if (![generation, index].every(Number.isSafeInteger)) throw new Error("the sender has named no epoch");
+  await claimEpoch(place, { generation, index });
+}

@@ -1,0 +1,106 @@
+/** A replica on disk: chunks by their digest, and the listing of the newest complete copy. */
+import { createHash, hash, randomBytes } from "node:crypto";
+import { mkdir, open, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { namesOf, syncPath } from "../drivers/epoch-mark.ts";
+import { replicaFolder } from "../drivers/folder.ts";
+import { addEntry, chunksOf, type Entry, type Listing } from "./listing.ts";
+
+const reserveBytesMax = 2 * 2 ** 30;
+
+/** A tenth of the disk stays free, at most 2 GiB: a member's log may be on it. */
+export async function hasRoom(folder: string, bytes: number): Promise<boolean> {
+  const { bavail, blocks, bsize } = await statfs(folder);
+  return bavail * bsize - bytes >= Math.min(reserveBytesMax, (blocks * bsize) / 10);
+}
+
+export class ReplicaStore {
+  readonly path: string;
+
+  constructor(place: string) {
+    this.path = replicaFolder(place);
+  }
+
+  async listing(): Promise<Listing> {
+    const [listing, sum, file] = [new Map<string, Entry>(), createHash("sha256"), await open(join(this.path, "listing"))];
+    try {
+      for await (const line of file.readLines()) {
+        if (line.startsWith("{")) addEntry(listing, line);
+        else if (line === sum.copy().digest("hex")) return listing;
+        sum.update(`${line}\n`);
+      }
+      throw new Error("the replica's listing is damaged");
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Null if it is missing or damaged. */
+  async chunk(digest: string, folder = "chunks"): Promise<Buffer | null> {
+    const bytes = await readFile(join(this.path, folder, digest)).catch(() => null);
+    return bytes !== null && hash("sha256", bytes) === digest ? bytes : null;
+  }
+
+  /** The chunks that need not be sent. It verifies those that a crash may have torn, and a sample of the others. */
+  async inventory(sample = randomBytes(1).toString("hex")): Promise<readonly string[]> {
+    const sound: string[] = [];
+    for (const folder of ["chunks", "new"]) {
+      await mkdir(join(this.path, folder), { recursive: true, mode: 0o700 });
+      for (const digest of await this.#names(folder)) {
+        if ((folder === "chunks" && !digest.startsWith(sample)) || (await this.chunk(digest, folder)) !== null)
+          sound.push(digest);
+        else if (folder === "new") await rm(join(this.path, folder, digest));
+      }
+    }
+    return sound;
+  }
+
+  async add(bytes: Buffer): Promise<void> {
+    await this.expectRoom(bytes.length);
+    await writeFile(join(this.path, "new", hash("sha256", bytes)), bytes, { mode: 0o600 });
+  }
+
+  async expectRoom(bytes: number): Promise<void> {
+    if (!(await hasRoom(this.path, bytes))) throw new Error(`there is no room for ${this.path}`);
+  }
+
+  /** So copies that fail do not pile up. */
+  dropNewBesides(listing: Listing): Promise<void> {
+    return this.#keepOnly("new", chunksOf(listing));
+  }
+
+  async commit(listing: Listing): Promise<void> {
+    const needed = chunksOf(listing);
+    await this.#keepOnly("new", needed);
+    for (const digest of await this.#names("new")) {
+      await syncPath(join(this.path, "new", digest));
+      await rename(join(this.path, "new", digest), join(this.path, "chunks", digest));
+    }
+    const held = new Set(await this.#names("chunks"));
+    if (listing.size === 0 || [...needed].some((digest) => !held.has(digest))) throw new Error("the copy is not complete");
+    await syncPath(join(this.path, "chunks"));
+    await writeFile(join(this.path, "listing.new"), textOf(listing), { mode: 0o600, flush: true });
+    await rename(join(this.path, "listing.new"), join(this.path, "listing"));
+    for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
+    await this.#keepOnly("chunks", needed);
+  }
+
+  async #keepOnly(folder: string, needed: ReadonlySet<string>): Promise<void> {
+    for (const digest of await this.#names(folder)) if (!needed.has(digest)) await rm(join(this.path, folder, digest));
+  }
+
+  #names = (folder: string): Promise<readonly string[]> => namesOf(join(this.path, folder));
+}
+
+function* textOf(listing: Listing): Iterable<string> {
+  const sum = createHash("sha256");
+  let text = "";
+  for (const entry of listing.values()) {
+    text += `${JSON.stringify(entry)}\n`;
+    if (text.length < 65_536) continue;
+    sum.update(text);
+    yield text;
+    text = "";
+  }
+  yield `${text}${sum.update(text).digest("hex")}\n`;
+}

@@ -1,0 +1,74 @@
+/** Makes a volume's folder from its replica. */
+import { existsSync } from "node:fs";
+import { chmod, lchown, link, lutimes, mkdir, open, rename, symlink, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { syncPath } from "../drivers/epoch-mark.ts";
+import { finishRestore, restoredFolder, snapshotsFolder } from "../drivers/folder-content.ts";
+import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { bytesOf, chunkBytes, hole, type Entry, type FileEntry } from "./listing.ts";
+import { timeText } from "./mirror.ts";
+import { ReplicaStore } from "./store.ts";
+
+/** With its snapshots. */
+export async function setAside(place: string): Promise<void> {
+  if (existsSync(restoredFolder(place))) await finishRestore(place);
+  if (!existsSync(place)) return;
+  const aside = `${place}@aside-${timeText()}`;
+  if (existsSync(snapshotsFolder(place))) await rename(snapshotsFolder(place), snapshotsFolder(aside));
+  await rename(place, aside);
+  await syncPath(dirname(place));
+}
+
+/** Once for the order of this index. The replica stays as it is. */
+export async function unpack(place: string, index: number, signal: AbortSignal): Promise<void> {
+  const store = new ReplicaStore(place);
+  const [tree, done] = [join(store.path, "tree"), join(store.path, `promoted-${index}`)];
+  if (existsSync(done) && existsSync(place)) return;
+  const entries = [...(await store.listing()).values()];
+  const inTree = (path: string): Buffer => Buffer.concat([Buffer.from(tree), bytesOf(path)]);
+  await removeTree(tree);
+  try {
+    for (const entry of entries) {
+      signal.throwIfAborted();
+      const path = inTree(entry.path);
+      if (entry.type === "folder") await mkdir(path, 0o700);
+      else if (entry.type === "file") await writeContent(store, entry, path, signal);
+      else if (entry.type === "hardlink") await link(inTree(entry.target), path);
+      else await symlink(bytesOf(entry.target), path);
+    }
+    for (const entry of entries.toReversed()) if (entry.type !== "hardlink") await finish(entry, inTree(entry.path));
+    await setAside(place);
+    await rename(tree, place);
+  } finally {
+    await removeTree(tree);
+  }
+  await syncPath(dirname(place));
+  await writeFile(done, "");
+}
+
+async function writeContent(store: ReplicaStore, entry: FileEntry, path: Buffer, signal: AbortSignal): Promise<void> {
+  const file = await open(path, "ax", 0o600);
+  try {
+    for (const [at, digest] of entry.chunks.entries()) {
+      signal.throwIfAborted();
+      if (digest === hole) {
+        await file.truncate(Math.min(entry.size, (at + 1) * chunkBytes));
+        continue;
+      }
+      const bytes = await store.chunk(digest);
+      if (bytes === null) throw new Error(`the replica's copy of ${JSON.stringify(bytesOf(entry.path).toString())} is damaged`);
+      await store.expectRoom(bytes.length);
+      await file.appendFile(bytes);
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+async function finish({ type, uid, gid, mode, mtimeMs }: Entry, path: Buffer): Promise<void> {
+  if (process.getuid?.() === 0) await lchown(path, uid, gid);
+  await lutimes(path, new Date(mtimeMs), new Date(mtimeMs));
+  if (type === "symlink") return;
+  await chmod(path, mode);
+  await syncPath(path);
+}

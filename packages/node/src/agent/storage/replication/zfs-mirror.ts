@@ -1,0 +1,155 @@
+/** Replication by incremental streams of zfs-send(8). A snapshot is one moment, so the instance is never paused. */
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { syncPath } from "../drivers/epoch-mark.ts";
+import { replicaFolder } from "../drivers/folder.ts";
+import { hidePartitions, property, whenIdle, zfs, type ZfsDriver } from "../drivers/zfs.ts";
+import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { lastWords, toolEnvironment } from "../../workloads/runtime/tool.ts";
+import { timeText, type Mirror, type Source } from "./mirror.ts";
+import type { Records } from "./records.ts";
+
+/** No operator's snapshot has an underscore. */
+const prefix = "aether_copy_";
+
+/** A stream's first record says what it holds: `drr_begin.drr_type` of zfs_ioctl.h, in the sender's byte order. 3 is DMU_OST_ZVOL. */
+const typeAt = 32;
+const holdsZvol = (head: Buffer): boolean =>
+  head.length >= typeAt + 4 && [head.readUInt32LE(typeAt), head.readUInt32BE(typeAt)].includes(3);
+
+export class ZfsMirror implements Mirror {
+  readonly place: string;
+  readonly #driver: ZfsDriver;
+  readonly #named: (role?: string) => string;
+
+  constructor(place: string, id: string, driver: ZfsDriver) {
+    this.place = place;
+    this.#driver = driver;
+    this.#named = (role) => driver.datasetOf(id, role);
+  }
+
+  hasData = (): Promise<boolean> => this.#exists();
+
+  async send(records: Records, _source: Source, signal: AbortSignal) {
+    const [dataset, guid] = [this.#named(), (await records.read("have")).content.toString()];
+    const base = (await this.#driver.snapshotsOf(dataset)).find(
+      (each) => each.guid === guid && each.name.startsWith(prefix),
+    )?.name;
+    await this.#keepOnly(dataset, base);
+    const name = `${prefix}${timeText()}`;
+    await zfs("snapshot", `${dataset}@${name}`);
+    if (await this.#exists("restored")) throw new Error("the volume is being restored");
+    await records.write("draft", base === undefined ? "full" : "incremental");
+    // No -I and no -R: they take the kernel's dmu_send_obj, which damages encrypted snapshots before 2.2.8 and 2.3.3 (OpenZFS issue 12014).
+    await withZfs(
+      ["send", ...(base === undefined ? [] : ["-i", `${dataset}@${base}`]), `${dataset}@${name}`],
+      signal,
+      async ({ stdout }) => {
+        for await (const bytes of stdout) await records.write("chunk", bytes as Buffer);
+      },
+    );
+    await records.write("done");
+    await records.read("done");
+    await this.#keepOnly(dataset, name);
+    return { afterMs: 0, bytes: Number(await property("referenced", `${dataset}@${name}`)) };
+  }
+
+  /** ZFS commits a stream whole or not at all. A full one goes beside the copy before. */
+  async receive(records: Records, signal: AbortSignal): Promise<void> {
+    const replica = this.#named("replica");
+    await this.#adoptIncoming();
+    await records.write("have", (await this.#driver.snapshotsOf(replica)).at(-1)?.guid);
+    const isFull = (await records.read("draft")).content.toString() === "full";
+    let [head, next] = [Buffer.alloc(0), await records.read("chunk", "done")];
+    for (; next.type === "chunk" && head.length < typeAt + 4; next = await records.read("chunk", "done"))
+      head = Buffer.concat([head, next.content]);
+    async function* chunks(): AsyncIterable<Buffer> {
+      yield head;
+      for (; next.type === "chunk"; next = await records.read("chunk", "done")) yield next.content;
+    }
+    // A plain stream carries no properties.
+    const target = isFull ? [...(holdsZvol(head) ? hidePartitions : []), this.#named("incoming")] : [replica];
+    await withZfs(["receive", "-u", "-F", ...target], signal, ({ stdin }) => pipeline(chunks(), stdin));
+    await this.#adoptIncoming();
+    await this.#keepOnly(replica, (await this.#driver.snapshotsOf(replica)).at(-1)?.name);
+    await records.write("done");
+    await records.end();
+  }
+
+  /** A rename. The file says that the dataset is still only the copy. */
+  async promote(index: number): Promise<void> {
+    const [folder, replica] = [replicaFolder(this.place), this.#named("replica")];
+    if (existsSync(join(folder, `promoted-${index}`)) && (await this.hasData())) return;
+    await this.setAside();
+    await this.#adoptIncoming();
+    const newest = (await this.#driver.snapshotsOf(replica)).at(-1);
+    if (newest === undefined) throw new Error(`the replica's dataset ${replica} is missing`);
+    await whenIdle("rollback", `${replica}@${newest.name}`);
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await writeFile(join(folder, `promoted-${index}`), "");
+    await syncPath(folder);
+    await whenIdle("rename", replica, this.#named());
+  }
+
+  async setAside(): Promise<void> {
+    if (await this.hasData()) {
+      const isCopy = existsSync(replicaFolder(this.place)) && !(await this.#exists("replica"));
+      const aside = this.#named(isCopy ? "replica" : `aside-${timeText()}`);
+      await whenIdle("rename", this.#named(), aside);
+      await this.#driver.awaitRenamed(aside);
+    }
+    await removeTree(replicaFolder(this.place));
+  }
+
+  async dropCopy(): Promise<void> {
+    await removeTree(replicaFolder(this.place));
+    for (const role of ["incoming", "replica"]) await this.#driver.destroy(this.#named(role));
+  }
+
+  async remains() {
+    const all = (await this.#driver.datasets()).toSorted();
+    return {
+      aside: all.filter((name) => name.startsWith(this.#named("aside-"))),
+      copy: all.filter((name) => name === this.#named("replica")),
+    };
+  }
+
+  /** It is complete when it has its snapshot. */
+  async #adoptIncoming(): Promise<void> {
+    const incoming = this.#named("incoming");
+    if ((await this.#driver.snapshotsOf(incoming)).length === 0) return this.#driver.destroy(incoming);
+    await this.#driver.destroy(this.#named("replica"));
+    await whenIdle("rename", incoming, this.#named("replica"));
+  }
+
+  async #keepOnly(dataset: string, kept: string | undefined): Promise<void> {
+    for (const { name } of await this.#driver.snapshotsOf(dataset))
+      if (name.startsWith(prefix) && name !== kept) await whenIdle("destroy", `${dataset}@${name}`);
+  }
+
+  #exists = async (role?: string): Promise<boolean> => (await this.#driver.datasets()).includes(this.#named(role));
+}
+
+const start = (words: readonly string[], signal: AbortSignal) => spawn("zfs", words, { env: toolEnvironment(), signal });
+
+/** Resolves when the command and `use` have both ended well. The command's own complaint explains a broken pipe. */
+async function withZfs(
+  words: readonly string[],
+  signal: AbortSignal,
+  use: (child: ReturnType<typeof start>) => Promise<void>,
+): Promise<void> {
+  const child = start(words, signal);
+  let complaint = "";
+  child.stderr.on("data", (text: Buffer) => (complaint = `${complaint}${text.toString()}`.slice(-1_000)));
+  const ended = new Promise((resolve) => child.on("error", () => undefined).once("close", resolve));
+  const [used] = await Promise.allSettled([use(child)]);
+  // Without its pipes it ends by itself.
+  if (used.status === "rejected") for (const pipe of [child.stdin, child.stdout]) pipe.destroy();
+  const code = await ended;
+  signal.throwIfAborted();
+  if (code !== 0) throw new Error(`zfs ${words[0]} failed: ${lastWords(complaint) || `it ended with ${String(code)}`}`);
+  if (used.status === "rejected") throw used.reason;
+}

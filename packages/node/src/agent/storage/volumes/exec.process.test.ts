@@ -1,0 +1,47 @@
+/** The scripts of a copy in a volume at rest, whose links its workload has chosen. */
+import { execFileSync, spawnSync } from "node:child_process";
+import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { orderOf } from "@aether/core/internal/workloads/exec/order";
+import type { CopyRequest } from "@aether/core/internal/workloads/exec/routes";
+import { afterAll, expect, it } from "vitest";
+import { folderDriver, volumeFolder } from "../drivers/folder.ts";
+import { emptyView } from "../../link/view.ts";
+import { execInVolume } from "./exec.ts";
+
+const isRoot = process.getuid?.() === 0;
+const canMount = spawnSync("unshare", ["--mount", ...(isRoot ? [] : ["--map-root-user"]), "true"]).status === 0;
+const [dataDir, id] = [mkdtempSync(join(tmpdir(), "aether-at-rest-")), "db.0.data"];
+const [volume, outside, source] = [volumeFolder(dataDir, id), join(dataDir, "outside"), join(dataDir, "source")];
+for (const folder of [volume, outside, source]) mkdirSync(folder, { recursive: true });
+for (const file of [join(volume, "rows"), join(outside, "key"), join(source, "item"), join(source, "complete")])
+  writeFileSync(file, "content");
+symlinkSync(outside, join(volume, "link"));
+afterAll(() => rmSync(dataDir, { recursive: true }));
+
+async function copy(t: CopyRequest["t"], path: string): Promise<readonly [number, boolean]> {
+  const things = { [`volume/${id}`]: { wanted: "kept", driver: "folder", index: 1, sizeBytes: 0 } };
+  const sources = { node: "a1", view: () => ({ ...emptyView, things }), runtimes: { driver: async () => folderDriver(dataDir) } };
+  const { command } = orderOf({ t, placement: "db.0", path, name: "new" }, "0");
+  const run = await execInVolume(sources, { id, writes: t === "upload", kind: "container" }, command);
+  run.stdin.end(execFileSync("tar", ["-cC", source, "item", "complete"]));
+  const [code, archive] = await Promise.all([run.exited, text(run.stdout), text(run.stderr)]);
+  return [code, archive.includes("content")];
+}
+
+it.skipIf(!canMount)("follows no link out of the volume, in either direction", async () => {
+  expect(await copy("download", "./rows")).toEqual([0, true]);
+  for (const path of ["./link/key", "./link"]) expect(await copy("download", path)).toEqual([3, false]);
+  expect(await copy("upload", "./link/new")).toEqual([3, false]);
+  expect(await copy("upload", ".")).toEqual([0, false]);
+  expect([readdirSync(outside), readdirSync(volume)]).toEqual([["key"], ["link", "new", "rows"]]);
+});
+
+it.skipIf(!canMount || !isRoot)("writes as the owner of the volume", async () => {
+  chownSync(volume, 4_321, 4_321);
+  expect(await copy("upload", "./owned")).toEqual([0, false]);
+  expect(statSync(join(volume, "owned")).uid).toBe(4_321);
+  expect(await copy("download", ".")).toEqual([0, true]);
+});

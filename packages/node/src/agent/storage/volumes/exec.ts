@@ -1,0 +1,47 @@
+/** Runs the script of a copy in a volume whose instance does not run (docs/internals/streams.md#copies-at-rest). */
+import { stat } from "node:fs/promises";
+import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { accountOf } from "../../workloads/runtime/account.ts";
+import { isTenantUid } from "../../workloads/runtime/confinement.ts";
+import { execute } from "../../workloads/runtime/execution.ts";
+import type { Execution } from "../../workloads/runtime/runtime.ts";
+import { systemPath } from "../../workloads/runtime/shim.ts";
+import type { VolumeSources } from "./volumes.ts";
+
+/**
+ * The workload has chosen the volume's links, and may change them during the copy, so the kernel must follow none. The mount point is one
+ * that every user can reach. mount(8) before 2.38 ignores the option. Arguments: folder, "ro" or "rw", setpriv's options for the user.
+ */
+const confined = `mount -n --bind -o "$2,nosymfollow,nodev,nosuid,noexec" "$1" /tmp
+if ! grep '^[^ ]* [^ ]* [^ ]* [^ ]* /tmp ' /proc/self/mountinfo | tail -n 1 | grep -q nosymfollow; then
+  echo 'a copy at rest needs Linux 5.10 and util-linux 2.38 on its node; start the workload, and copy then' >&2; exit 1
+fi
+cd /tmp
+user=\${3:-$(stat -c '--reuid=%u --regid=%g --clear-groups' .)}
+shift 3
+exec setpriv $user --no-new-privs --inh-caps=-all --bounding-set=-all,+dac_override,+fowner "$@"`;
+
+/** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a tenant. */
+export async function execInVolume(
+  { runtimes, view, node }: Pick<VolumeSources, "runtimes" | "view" | "node">,
+  { id, writes, kind, user }: VolumeAccess,
+  command: readonly string[],
+): Promise<Execution> {
+  const order = view().things[`volume/${id}`] as VolumeOrder | undefined;
+  if (order?.wanted !== "kept" || (order.holders?.primary ?? node) !== node)
+    throw new Error(`the volume ${id} is not on ${node}`);
+  const disks = await runtimes.driver(order);
+  if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));
+  if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
+  const [isRoot, environment] = [process.getuid?.() === 0, { PATH: systemPath }];
+  // Such a process can reach all of the agent's files while it runs, too, and its node may allow no namespaces.
+  if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
+  const { uid = 0, gid = 0 } = (kind === "process" ? await accountOf(user) : undefined) ?? {};
+  const isOfOwner = kind !== "process" || isTenantUid((await stat(disk.path)).uid);
+  const asUser = !isRoot ? "--keep-groups" : isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
+  const namespaces = ["unshare", "--mount", "--propagation=slave", ...(isRoot ? [] : ["--map-root-user"])];
+  const script = ["/bin/sh", "-ec", confined, "sh", disk.path, writes ? "rw" : "ro", asUser];
+  return execute({ command: [...namespaces, ...script, ...command], environment, cwd: "/" });
+}

@@ -1,0 +1,93 @@
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import type { View } from "../../ports.ts";
+import { folderDriver } from "../drivers/folder.ts";
+import { SharedDriver } from "../drivers/shared-folder.ts";
+import { assignmentOf } from "../../workloads/runtime/testing/task.ts";
+import { emptyView } from "../../link/view.ts";
+import { attachVolumes, deleteVolume } from "./volumes.ts";
+
+/** With the driver `shared`, each call is another node's. */
+function setUp(driver: "folder" | "shared") {
+  const dir = mkdtempSync(join(tmpdir(), "aether-volumes-"));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const root = join(dir, "aether-volumes");
+  mkdirSync(root);
+  const node = (view: Partial<View>) => ({
+    node: "a1",
+    dataDir: driver === "shared" ? mkdtempSync(join(dir, "node-")) : dir,
+    runtimes: { driver: async () => (driver === "shared" ? new SharedDriver(dir) : folderDriver(dir)) },
+    view: () => ({ ...emptyView, ...view }),
+  });
+  const start = (generation: number, index: number, things = {}) =>
+    attachVolumes(
+      node({ things }),
+      assignmentOf({ volumes: [{ name: "data", path: "d", sizeBytes: 1, driver }] }, { generation, index }),
+    );
+  return { root, node, start };
+}
+
+it.each(["folder", "shared"] as const)("a %s volume refuses an older epoch, also after claims at once", async (driver) => {
+  const { start } = setUp(driver);
+  await Promise.allSettled([9, 100, 20].map((index) => start(1, index)));
+  await expect(start(1, 99)).rejects.toThrow("a writer of epoch 1.100, and refuses 1.99");
+  await start(1, 100);
+  await start(2, 3);
+  await expect(start(1, 100)).rejects.toThrow("epoch 2.3");
+});
+
+it.each(["folder", "shared"] as const)("what a %s volume has left goes to no other tenant", async (driver) => {
+  const { node } = setUp(driver);
+  const volumes = [{ name: "data", path: "d", sizeBytes: 1, driver }];
+  const start = async (tenant: string | null, used = false) =>
+    (await attachVolumes(node({ things: { "volume/web.0.data": { used } } }), assignmentOf({ volumes }, { tenant })))["data"];
+  const path = (await start("shop"))?.path ?? "";
+  await start("shop");
+  for (const tenant of ["blog", null]) await expect(start(tenant)).rejects.toThrow("of another owner has left its data");
+  // As a release before the notes has left it.
+  rmSync(`${path}@epoch/tenant=shop`);
+  await expect(start("blog")).rejects.toThrow(`making the file ${path}@epoch/tenant=blog`);
+  await start("shop", true);
+  writeFileSync(`${path}@epoch/tenant=blog`, "");
+  await start("blog");
+  await expect(start("shop")).rejects.toThrow("of another owner");
+  rmSync(path, { recursive: true });
+  await start("shop");
+});
+
+it("a volume that was used does not start empty", async () => {
+  await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { used: true } })).rejects.toThrow("is missing");
+});
+
+it("a node that is no longer the primary starts nothing with its stale data", async () => {
+  await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { holders: { primary: "a2" } } })).rejects.toThrow("on a2 now");
+});
+
+it("a bare mount point gets no data, and confirms no deletion", async () => {
+  const { root, node, start } = setUp("shared");
+  rmSync(root, { recursive: true });
+  await expect(start(1, 1)).rejects.toThrow("mount the share");
+  await expect(deleteVolume(node({}), "web.0.data", { driver: "shared" })).rejects.toThrow("mount the share");
+  expect(existsSync(root)).toBe(false);
+});
+
+it("an old order does not delete a shared volume that was made anew", async () => {
+  const { root, node, start } = setUp("shared");
+  const remove = (index: number) => deleteVolume(node({ epoch: { generation: 1, index } }), "web.0.data", { driver: "shared" });
+  await start(1, 50);
+  await expect(remove(40)).rejects.toThrow("refuses 1.40");
+  expect(readdirSync(root)).toContain("web.0.data");
+  await remove(60);
+  expect(readdirSync(root)).toEqual([]);
+});
+
+it("a tenant's machine gets no folder in which a container has left a link for a disk", async () => {
+  const { node } = setUp("folder");
+  const volumes = [{ name: "data", path: "/d", sizeBytes: 1, driver: "folder" }] as const;
+  const start = (kind: "vm" | "container") => attachVolumes(node({}), assignmentOf({ kind, volumes }, { tenant: "shop" }));
+  await start("vm");
+  symlinkSync("elsewhere", join((await start("container"))["data"]?.path ?? "", "disk.raw.new"));
+  await expect(start("vm")).rejects.toThrow("that is no plain file");
+});

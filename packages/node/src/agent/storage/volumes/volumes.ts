@@ -1,0 +1,116 @@
+/** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/volumes.md. */
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
+import type { View } from "../../ports.ts";
+import { accountOf } from "../../workloads/runtime/account.ts";
+import { tenantAccountOf } from "../../workloads/runtime/confinement.ts";
+import { slow } from "../drivers/content.ts";
+import { DataNotes, refuseForeignData } from "../drivers/data-notes.ts";
+import { childProcesses, claimEpoch, markFolder, ownThreads, refuseOlder } from "../drivers/epoch-mark.ts";
+import { volumeFolder } from "../drivers/folder.ts";
+import { forgetPromotion } from "../drivers/promotion-note.ts";
+import type { Runtimes } from "../../workloads/runtime/list.ts";
+import type { AttachedDisk, Task } from "../../workloads/runtime/runtime.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+
+type Entry = Assignment["template"]["volumes"][number];
+
+export interface VolumeSources {
+  readonly node: string;
+  readonly dataDir: string;
+  readonly runtimes: Pick<Runtimes, "driver">;
+  readonly view: () => View;
+  /** Resolves when no copy of the volume is under way. */
+  readonly copied?: (id: string) => Promise<void>;
+}
+
+export async function attachVolumes(sources: VolumeSources, assignment: Assignment): Promise<Task["volumes"]> {
+  const volumes: Record<string, AttachedDisk> = {};
+  for (const entry of assignment.template.volumes)
+    volumes[entry.name] = await (isReader(entry) ? attachReader : attachWriter)(sources, assignment, entry);
+  return volumes;
+}
+
+export async function deleteVolume(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
+  const { epoch } = sources.view();
+  const { disks, place, files } = await locateVolume(sources, id, storage);
+  // The order may be from a stored view, and another node may have made the volume anew since.
+  if (isShared(storage.driver)) await refuseOlder(place, epoch, files);
+  await sources.copied?.(id);
+  await forgetPromotion(sources.dataDir, id);
+  await disks.delete(id);
+  await files.remove(markFolder(place));
+}
+
+/** `place`: the volume's folder, or where that would be. `files` reaches the epoch mark beside it. */
+export async function locateVolume(
+  { runtimes, dataDir }: Pick<VolumeSources, "runtimes" | "dataDir">,
+  id: string,
+  storage: Storage,
+) {
+  const disks = await runtimes.driver(storage);
+  const place = await disks.placeOf?.(id);
+  return { disks, place: place ?? volumeFolder(dataDir, id), files: place === undefined ? ownThreads : childProcesses };
+}
+
+async function attachWriter(sources: VolumeSources, assignment: Assignment, entry: Entry): Promise<AttachedDisk> {
+  const { workload, slot, template, generation, index } = assignment;
+  const id = volumeIdOf(workload, slot, entry);
+  const { disks, place, files } = await locateVolume(sources, id, entry);
+  const order = sources.view().things[`volume/${id}`] as VolumeOrder | undefined;
+  const [hasData, notes, { tenant }] = [await disks.has(id), new DataNotes({ place, files }), assignment];
+  if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
+  // After a recovery a placement from before a promotion can come back.
+  if ((order?.holders?.primary ?? sources.node) !== sources.node)
+    throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
+  // On its own disk a node has the data of a used volume, whatever an older note says: a promotion may have brought it.
+  if (hasData && (order?.used !== true || isShared(entry.driver)))
+    await refuseForeignData(notes, id, tenant, tenant !== null && order?.used === false);
+  await claimEpoch(place, { generation, index }, files);
+  const note = async (): Promise<void> => {
+    if (!hasData) await notes.set("began", "empty");
+    await notes.set("tenant", tenant ?? "");
+    if (entry.location !== undefined && !isShared(entry.driver)) await notes.set("node", sources.node);
+  };
+  // A volume from before the notes must also start on a full disk.
+  await (hasData ? note().catch(() => undefined) : note());
+  const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
+  if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
+  if (entry.mode !== undefined) await runTool("chmod", [entry.mode.toString(8), "--", disk.path]);
+  if (entry.owner !== undefined) return giveTo(entry.owner, disk.path).then(() => ({ ...disk, isOwned: true }));
+  return files === ownThreads || template.kind === "vm" ? disk : { ...disk, isOwned: await isOwned(assignment, disk.path) };
+}
+
+/** It claims no epoch, and changes nothing. */
+async function attachReader(sources: VolumeSources, { workload, slot }: Assignment, entry: Entry): Promise<AttachedDisk> {
+  const [id, disks] = [volumeIdOf(workload, slot, entry), await sources.runtimes.driver(entry)];
+  if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  const disk = await disks.attachReader(id);
+  if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
+  return { ...disk, isOwned: true };
+}
+
+/** The volume may have been a container's, and the machine would get the node's file or device that a link names. */
+async function refuseLinks(id: string, folder: string): Promise<void> {
+  const test = ["-maxdepth", "1", "-name", "disk.*", "!", "-type", "f", "-printf", "x", "-quit"];
+  if ((await runTool("find", [`${folder}/`, "-mindepth", "1", ...test], { timeout: 30_000 })) !== "")
+    throw new Error(`the volume ${id} has a disk.* that is no plain file; give the machine a volume of another name`);
+}
+
+const ownerOf = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
+
+/** All files, when the top folder has another owner. chown follows no link, and changes the top last. */
+async function giveTo(owner: string, folder: string): Promise<void> {
+  const { uid = process.getuid?.(), gid = process.getgid?.() } = (await accountOf(owner)) ?? {};
+  if ((await ownerOf(folder)) !== `${uid}:${gid}`) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`], slow);
+}
+
+/** What the runtime would find out itself, if it could not hang on it. */
+async function isOwned(assignment: Assignment, folder: string): Promise<boolean> {
+  const { template } = assignment;
+  if (template.kind === "container")
+    return (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) === "";
+  const account = tenantAccountOf(assignment) ?? (await accountOf(template.user));
+  return account === undefined || (await ownerOf(folder)).startsWith(`${account.uid}:`);
+}

@@ -1,0 +1,115 @@
+/** The artifacts of an agent's placements: fetched from members, verified, and kept for a while after use. */
+import { addAbortListener, once } from "node:events";
+import { request } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "node:tls";
+import { sessionAlpn } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentArtifactsPath, shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { ArtifactFolder, NoRoom, type ArtifactSource } from "./folder.ts";
+import { MemberBusy, requestRange, silenceMs } from "./request.ts";
+import { clusterOfMember, keysOf } from "../../link/keys.ts";
+
+/** PEM texts, and the members' agent ports. */
+export interface MemberAccess {
+  readonly key: string;
+  readonly ca: string;
+  readonly certificate: string;
+  readonly addresses: readonly string[];
+}
+
+const roundsMax = 5;
+const unusedMs = 3_600_000;
+const collectMs = 300_000;
+
+export class ArtifactCache {
+  readonly #folder: ArtifactFolder;
+  readonly #access: () => MemberAccess;
+  /** Undefined until `keepOnly` has said. */
+  #wanted: Set<string> | undefined;
+
+  /** `access` is `() => ({ key, ...agent.access })`. */
+  constructor(dataDir: string, access: () => MemberAccess) {
+    this.#folder = new ArtifactFolder(dataDir);
+    this.#access = access;
+    setInterval(() => void this.#collect(unusedMs), collectMs).unref();
+  }
+
+  /** The path of the verified file, which is read-only and executable. Rejects with a message for people. */
+  fetch(digest: string, signal: AbortSignal): Promise<string> {
+    this.#wanted?.add(digest);
+    return new Promise((resolve, fail) => {
+      // It may be waiting behind another placement's download.
+      const listener = addAbortListener(signal, () => fail(signal.reason as Error));
+      this.#folder
+        .exclusive(digest, async () => {
+          if ((await this.#folder.verify(digest, signal)) !== "sound") await this.#download(digest, signal);
+          resolve(this.#folder.fileOf(digest));
+        })
+        .finally(() => listener[Symbol.dispose]())
+        .catch((cause: Error) => fail(new Error(`cannot fetch artifact ${shortDigest(digest)}: ${cause.message}`, { cause })));
+    });
+  }
+
+  /** All others are deleted after an hour, or when their room is needed. */
+  keepOnly(digests: Iterable<string>): void {
+    this.#wanted = new Set(digests);
+  }
+
+  async #download(digest: string, signal: AbortSignal): Promise<void> {
+    for (let rounds = 1, most = 0; ;) {
+      const access = this.#access();
+      const sources = access.addresses.map((address) => memberSource(address, access, digest, signal));
+      sources.push(...sources.splice(0, Math.floor(Math.random() * sources.length)));
+      try {
+        return await this.#folder.download(digest, sources, signal);
+      } catch (error) {
+        const received = await this.#folder.received(digest);
+        const isBusy = error instanceof AggregateError && error.errors.some((one) => one instanceof MemberBusy);
+        if (received <= most && !isBusy && ++rounds > roundsMax) throw error;
+        most = Math.max(most, received);
+        if (error instanceof NoRoom) await this.#collect(0);
+        else await sleep(Math.random() * (isBusy ? 5_000 : 100 * 2 ** rounds), undefined, { signal });
+      }
+    }
+  }
+
+  /** What cannot be deleted now is tried again at the next time. */
+  #collect(graceMs: number): Promise<void> {
+    return this.#folder.collect((digest) => this.#wanted?.has(digest) ?? true, graceMs).catch(() => undefined);
+  }
+}
+
+/** The server is checked as in dial.ts, without this machine's clock. */
+export const memberSource = (
+  address: string,
+  { key, ca, certificate: cert }: MemberAccess,
+  digest: string,
+  signal: AbortSignal,
+): ArtifactSource => ({
+  name: address,
+  open: async (offset) => {
+    const place = parseAddress(address);
+    if (place === null) throw new Error("that is no address");
+    const socket = connect({
+      ...place,
+      ca: [],
+      cert,
+      key,
+      minVersion: "TLSv1.3",
+      rejectUnauthorized: false,
+      ALPNProtocols: [sessionAlpn],
+    });
+    socket.on("error", () => socket.destroy()).setTimeout(silenceMs, () => socket.destroy(new Error("it does not answer")));
+    try {
+      await once(socket, "secureConnect", { signal });
+      const shown = socket.getPeerX509Certificate();
+      if (typeof (shown && clusterOfMember(shown, ...keysOf(ca))) !== "string")
+        throw new Error("it is no member of this cluster");
+      return await requestRange(request({ path: agentArtifactsPath + digest, createConnection: () => socket, signal }), offset);
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  },
+});

@@ -1,0 +1,172 @@
+/** Measures the machine and its workloads in the background, so that a bid waits for nothing. */
+import { execFile } from "node:child_process";
+import { stat, statfs } from "node:fs/promises";
+import { join } from "node:path";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import type { Amounts, Offer } from "@aether/core/internal/workloads/bid/protocol";
+import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
+import type { InstanceUsage } from "@aether/core/internal/workloads/scheduler/usage-topic";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { View } from "../../ports.ts";
+import { pidsIn } from "../runtime/cgroups.ts";
+import { isConfined, tmpFolderOf } from "../runtime/confinement.ts";
+import { replicaFolder, volumeFolder } from "../../storage/drivers/folder.ts";
+import type { Launcher } from "../runtime/launcher.ts";
+import { workFolderOf } from "../runtime/work-folder.ts";
+import { processOf } from "../runtime/processes.ts";
+import type { Task } from "../runtime/runtime.ts";
+import { parseStat } from "../../monitoring/telemetry/proc.ts";
+import { decimal, namesIn, textIn, unknown } from "../../monitoring/telemetry/reading.ts";
+import { volumesOf } from "../tasks/view.ts";
+import { bytesIn, cpuSupply, diskSupply, memorySupply } from "./offer.ts";
+
+/** A question waits so long for the sizes of folders. After measuring them, the node rests ten times as long as that took. */
+const diskMs = { wait: 700, restMin: 5_000 };
+
+export class Meter {
+  supplies: Pick<Offer, keyof Amounts> = { cpuMillis: unknown, memoryBytes: unknown, diskBytes: unknown };
+  readonly #dataDir: string;
+  readonly #launcher: Launcher;
+  #before = { at: performance.now(), ticks: parseStat(textIn("/proc/stat")), cpuMs: new Map<string, number>() };
+  #earlier = this.#before;
+  #folderBytes = new Map<string, number>();
+  /** For people, and so measured only while somebody asks. `dueAt` is Infinity while `du` runs. */
+  #shown = { bytes: new Map<string, number>(), dueAt: 0, measured: Promise.resolve() };
+
+  constructor(dataDir: string, launcher: Launcher) {
+    this.#dataDir = dataDir;
+    this.#launcher = launcher;
+  }
+
+  /** What a workload uses above its reservation counts as outside use. */
+  async measure(tasks: readonly Task[], view: View): Promise<void> {
+    const now = { at: performance.now(), ticks: parseStat(textIn("/proc/stat")), cpuMs: new Map<string, number>() };
+    const ours = { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 };
+    for (const { task, cpuMs, memoryBytes } of this.#usesOf(tasks)) {
+      const cpuMillis = (1_000 * Math.max(0, cpuMs - (this.#before.cpuMs.get(task.id) ?? 0))) / (now.at - this.#before.at);
+      now.cpuMs.set(task.id, cpuMs);
+      ours.cpuMillis += Math.min(cpuMillis, task.reservation.cpuMillis);
+      ours.memoryBytes += Math.min(memoryBytes, task.reservation.memoryBytes);
+      await nextTurn();
+    }
+    for (const [folder, reserved] of this.#reservedFolders(tasks, view))
+      ours.diskBytes += Math.min(reserved, this.#folderBytes.get(folder) ?? 0);
+    this.supplies = {
+      cpuMillis: cpuSupply(this.#before.ticks, now.ticks, ours.cpuMillis),
+      memoryBytes: memorySupply(textIn("/proc/meminfo"), ours.memoryBytes),
+      diskBytes: await statfs(this.#dataDir).then(
+        (blocks) => diskSupply(blocks, ours.diskBytes),
+        () => unknown,
+      ),
+    };
+    [this.#earlier, this.#before] = [this.#before, now];
+  }
+
+  /** Of those that run, at this moment. */
+  cpuOf(tasks: readonly Task[]): CpuAnswer {
+    return {
+      atMs: performance.now(),
+      cpuMs: Object.fromEntries(Array.from(this.#usesOf(tasks), ({ task, cpuMs }) => [task.id, cpuMs])),
+    };
+  }
+
+  /** Of those that run, by placement. `all` are the node's tasks. */
+  async usageOf(tasks: readonly Task[], all: readonly Task[]): Promise<Readonly<Record<string, InstanceUsage>>> {
+    if (performance.now() >= this.#shown.dueAt) this.#shown.measured = this.#measureShown(all);
+    await Promise.race([this.#shown.measured, sleep(diskMs.wait, undefined, { ref: false })]);
+    const usages = Array.from(this.#usesOf(tasks), ({ task, cpuMs, memoryBytes }) => {
+      const [own, ...volumes] = foldersOf(task).map((folder) => this.#shown.bytes.get(folder));
+      const diskBytes = own === undefined ? null : volumes.reduce((sum: number, bytes = 0) => sum + bytes, own);
+      // A container's processes are no children of podman, so without a cgroup only podman would be counted.
+      if (task.template.kind === "container" && this.#launcher.locate(task).cgroups.length === 0)
+        return [task.id, { cpuMillis: null, memoryBytes: null, diskBytes }] as const;
+      // A counter that has fallen belongs to an earlier start.
+      const since = [this.#earlier, this.#before].find((sample) => (sample.cpuMs.get(task.id) ?? Infinity) <= cpuMs);
+      const cpuMillis = since && (1_000 * (cpuMs - (since.cpuMs.get(task.id) ?? 0))) / (performance.now() - since.at);
+      return [task.id, { cpuMillis: cpuMillis === undefined ? null : Math.round(cpuMillis), memoryBytes, diskBytes }] as const;
+    });
+    return Object.fromEntries(usages);
+  }
+
+  async #measureShown(tasks: readonly Task[]): Promise<void> {
+    const began = performance.now();
+    this.#shown.dueAt = Infinity;
+    this.#shown.bytes = await sizesOf([...new Set(tasks.flatMap(foldersOf))]);
+    this.#shown.dueAt = performance.now() + Math.max(diskMs.restMin, 10 * (performance.now() - began));
+  }
+
+  *#usesOf(tasks: readonly Task[]): Generator<ReturnType<typeof useOf> & { readonly task: Task }> {
+    let sessions: Map<number | undefined, number[]> | undefined;
+    const pidsOfSession = (leader: number): readonly number[] =>
+      (sessions ??= Map.groupBy(namesIn("/proc", /^\d+$/).map(Number), (pid) => processOf(pid)?.session)).get(leader) ?? [];
+    for (const task of tasks) {
+      const {
+        cgroups: [cgroup],
+        pid,
+      } = this.#launcher.locate(task);
+      if (pid !== undefined) yield { task, ...useOf(cgroup, () => (cgroup === undefined ? pidsOfSession(pid) : pidsIn(cgroup))) };
+    }
+  }
+
+  /** Resolves with the processes that have written more than they reserved. */
+  async measureFolders(tasks: readonly Task[], view: View): Promise<readonly { readonly task: Task; readonly bytes: number }[]> {
+    this.#folderBytes = await sizesOf([...this.#reservedFolders(tasks, view).keys()]);
+    const above = [];
+    for (const task of tasks.filter(({ template }) => template.kind === "process")) {
+      let bytes = (this.#folderBytes.get(workFolderOf(task)) ?? 0) + (this.#folderBytes.get(tmpFolderOf(task)) ?? 0);
+      for (const file of Object.values(task.artifacts))
+        bytes -= await stat(file).then(
+          ({ size }) => size,
+          () => Infinity,
+        );
+      if (bytes > task.template.resources.diskBytes) above.push({ task, bytes });
+    }
+    return above;
+  }
+
+  #reservedFolders(tasks: readonly Task[], view: View): ReadonlyMap<string, number> {
+    const folders = new Map<string, number>();
+    for (const task of tasks) {
+      const { kind, resources } = task.template;
+      if (resources.diskBytes > 0) folders.set(kind === "process" ? workFolderOf(task) : task.folder, resources.diskBytes);
+      // It shares the reservation of the working folder.
+      if (resources.diskBytes > 0 && isConfined(task)) folders.set(tmpFolderOf(task), 0);
+    }
+    for (const [id, { driver, location, sizeBytes, holders }] of volumesOf(view)) {
+      if (location !== undefined) continue;
+      if (driver === "folder" || driver === "qcow2") folders.set(volumeFolder(this.#dataDir, id), sizeBytes);
+      if (holders !== undefined) folders.set(replicaFolder(volumeFolder(this.#dataDir, id)), sizeBytes);
+    }
+    return folders;
+  }
+}
+
+/** Its own first. Shared volumes are no use of the node's disks, and a dead server would hang `du`. */
+const foldersOf = (task: Task): readonly string[] => [
+  task.template.kind === "process" ? workFolderOf(task) : task.folder,
+  ...task.template.volumes.flatMap(({ name, driver }) => (isShared(driver) ? [] : (task.volumes[name]?.path ?? []))),
+];
+
+/** From the cgroup where that counts it, else from the processes. */
+function useOf(
+  cgroup: string | undefined,
+  pids: () => readonly number[],
+): { readonly cpuMs: number; readonly memoryBytes: number } {
+  const counters = cgroup === undefined ? "" : textIn(join(cgroup, "cpu.stat")) + textIn(join(cgroup, "memory.stat"));
+  const counter = (name: string): number => decimal(new RegExp(`^${name} (\\d+)$`, "m").exec(counters)?.[1]);
+  const sum = (of: (pid: number) => number): number => pids().reduce((all, pid) => all + (of(pid) || 0), 0);
+  const held = (status: string): number => bytesIn(status, "RssAnon") + bytesIn(status, "RssShmem");
+  return {
+    cpuMs: counter("usage_usec") / 1_000 || sum((pid) => 10 * (processOf(pid)?.ticks ?? 0)),
+    memoryBytes: counter("anon") + counter("shmem") || sum((pid) => held(textIn(`/proc/${pid}/status`))),
+  };
+}
+
+/** du fails when a file vanishes under it, and still prints the sizes. */
+async function sizesOf(folders: readonly string[]): Promise<Map<string, number>> {
+  if (folders.length === 0) return new Map();
+  const output = await new Promise<string>((resolve) => {
+    execFile("nice", ["du", "-skx", "--", ...folders], { timeout: 300_000 }, (_, stdout) => resolve(stdout));
+  });
+  return new Map([...output.matchAll(/^(\d+)\t(.*)$/gm)].map(([, kib, folder = ""]) => [folder, 1_024 * Number(kib)]));
+}

@@ -1,0 +1,116 @@
+/** Checks the needs of docs/internals/workloads.md, and remembers the answers that are slow to get. */
+import { stat } from "node:fs/promises";
+import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
+import { portKey } from "@aether/core/internal/workloads/spec/needs";
+import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
+import type { AgentClock } from "../../ports.ts";
+import { lackOfPort } from "../resources/addresses.ts";
+import type { ReadSecret } from "../resources/secrets.ts";
+import { lackOfUser } from "../runtime/account.ts";
+import type { Runtimes } from "../runtime/list.ts";
+import { squattersOf } from "../runtime/port-filter.ts";
+import { lackOfProgram } from "../runtime/process.ts";
+import type { Task } from "../runtime/runtime.ts";
+import { reasonOf } from "../tasks/record.ts";
+import { isId } from "../tasks/view.ts";
+import { lackOfIsolation } from "./risks.ts";
+
+/** Why a need is not met, or null. */
+type Lack = string | null;
+
+interface Answer {
+  lack: Lack;
+  freshUntil: number;
+  asking: Promise<Lack> | undefined;
+}
+
+/** For runtimes, drivers and users. All else is looked at for each bid. */
+const freshMs = { met: 300_000, lacking: 5_000 };
+const answersMax = 2_000;
+const isSlow = (need: string): boolean => /^(?:driver:|user:|isolation:|[^:]*$)/.test(need);
+
+export class Needs {
+  readonly #clock: AgentClock;
+  readonly #probe: (need: string) => Promise<Lack>;
+  readonly #answers = new Map<string, Answer>();
+
+  constructor(clock: AgentClock, probe: (need: string) => Promise<Lack>) {
+    this.#clock = clock;
+    this.#probe = probe;
+  }
+
+  /**
+   * A probe that is late counts with its last answer. A runtime without one counts as met: a missing program is found out at once, and
+   * the placement is refused if the probe fails later.
+   */
+  async lacks(needs: readonly string[], waitMs: number): Promise<Record<string, string>> {
+    if (this.#answers.size > answersMax) this.#answers.clear();
+    const answers = [...new Set(needs)].map((need) => [need, this.#ask(need)] as const);
+    const late = Promise.withResolvers<void>();
+    const cancel = this.#clock.after(waitMs, late.resolve);
+    await Promise.race([Promise.all(answers.flatMap(([, { asking }]) => asking ?? [])), late.promise]).finally(cancel);
+    return Object.fromEntries(answers.flatMap(([need, { lack }]) => (lack === null ? [] : [[need, lack]])));
+  }
+
+  /** However long it takes. */
+  lackOf(need: string): Promise<Lack> {
+    const { asking, lack } = this.#ask(need);
+    return asking ?? Promise.resolve(lack);
+  }
+
+  #ask(need: string): Answer {
+    const answer = this.#answers.get(need) ?? {
+      lack: isSlow(need) ? null : "the node is still checking it",
+      freshUntil: 0,
+      asking: undefined,
+    };
+    this.#answers.set(need, answer);
+    const probe = async (): Promise<Lack> => {
+      answer.lack = (await this.#probe(need).catch(reasonOf))?.slice(0, 200) ?? null;
+      answer.asking = undefined;
+      if (isSlow(need)) answer.freshUntil = this.#clock.now() + (answer.lack === null ? freshMs.met : freshMs.lacking);
+      return answer.lack;
+    };
+    if (answer.freshUntil <= this.#clock.now()) answer.asking ??= probe();
+    return answer;
+  }
+}
+
+/** A rejection is a lack too. */
+export async function probeNeed(need: string, runtimes: Runtimes, readSecret: ReadSecret, tasks: readonly Task[]): Promise<Lack> {
+  const [, kind = "", what = ""] = /^([^:]*):(.*)$/s.exec(need) ?? [];
+  const [first = "", second = ""] = what.split(/[:/]/);
+  switch (kind) {
+    case "level-6":
+      return null;
+    case "program":
+      return lackOfProgram(what);
+    case "user":
+      return lackOfUser(what);
+    case "isolation":
+      return lackOfIsolation(what);
+    case "driver":
+      return (await runtimes.driver(parseStorageKey(what))).probe();
+    case "volume": {
+      const [, key = "", id = ""] = /^(.*):(.*)$/s.exec(what) ?? [];
+      return isId(id) && (await (await runtimes.driver(parseStorageKey(key))).has(id))
+        ? null
+        : `the data of volume ${id} is missing`;
+    }
+    case "folder":
+      return (await stat(what).catch(() => null))?.isDirectory() === true ? null : `there is no folder ${what}`;
+    case "secret":
+      return readSecret(what) === "" ? `the file secrets/${what} is empty` : null;
+    case "port": {
+      // The leader knows the fixed ports of placements, and when they come free.
+      const isOurs = tasks.some(({ template }) =>
+        template.ports.some(({ host = 0, protocol }) => portKey(host, protocol) === what),
+      );
+      const lack = isOurs ? null : await lackOfPort(Number(first), second);
+      // A squatter is evicted when the owner comes.
+      return lack === null || (await squattersOf(Number(first), second, tasks)).length > 0 ? null : lack;
+    }
+    default:
+      return need === fetchNeed ? null : runtimes.probe(need);
+  }
+}

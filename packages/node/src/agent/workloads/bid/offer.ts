@@ -1,0 +1,59 @@
+/** From readings to the inputs of the formula. `ours` is what workloads use within their reservations, which the ledger counts already. */
+import type { StatsFs } from "node:fs";
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
+import { noReservation, plus, type Offer, type Reservation, type Supply } from "@aether/core/internal/workloads/bid/protocol";
+import { takesRoomOn } from "@aether/core/internal/storage/volume/order";
+import type { View } from "../../ports.ts";
+import { cpuUse, type CpuTicks } from "../../monitoring/telemetry/proc.ts";
+import { decimal, numberOr, unknown } from "../../monitoring/telemetry/reading.ts";
+import { assignmentsOf, volumesOf } from "../tasks/view.ts";
+
+const celsiusMax = 80;
+
+const supplyOf = (total: number, outside: number): Supply =>
+  total > 0 && Number.isFinite(outside) ? { total, outside: Math.round(Math.min(total, Math.max(0, outside))) } : unknown;
+
+/** Time that a hypervisor takes is used too. */
+export function cpuSupply(before: CpuTicks, now: CpuTicks, ours: number): Supply {
+  const { usedPercent, stealPercent } = cpuUse(before, now);
+  return supplyOf(1_000 * now.count, 10 * now.count * (numberOr(usedPercent, Number.NaN) + numberOr(stealPercent, 0)) - ours);
+}
+
+/** NaN if the line "NAME: N kB" is missing. */
+export const bytesIn = (text: string, name: string): number =>
+  1_024 * decimal(new RegExp(`^${name}:\\s*(\\d+) kB$`, "m").exec(text)?.[1]);
+
+/** What the kernel cannot drop. Caches are free, and address space that nobody has touched is no use. */
+export function memorySupply(meminfo: string, ours: number): Supply {
+  const others = ["Shmem", "Hugetlb", "SUnreclaim", "PageTables", "KernelStack"];
+  const held = others.reduce((sum, name) => sum + (bytesIn(meminfo, name) || 0), bytesIn(meminfo, "AnonPages"));
+  return supplyOf(bytesIn(meminfo, "MemTotal"), held - ours);
+}
+
+/** Blocks that the file system keeps for root are no part of the total. */
+export const diskSupply = (
+  { bsize, blocks, bfree, bavail }: Pick<StatsFs, "bsize" | "blocks" | "bfree" | "bavail">,
+  ours: number,
+): Supply => supplyOf(bsize * (blocks - bfree + bavail), bsize * (blocks - bfree) - ours);
+
+export function conditionOf({
+  temperatures,
+  wear,
+}: Pick<Telemetry, "temperatures" | "wear">): Pick<Offer, "thermalMargin" | "wear"> {
+  const margins = (temperatures === unknown ? [] : temperatures).flatMap(({ celsius, highCelsius, criticalCelsius }) =>
+    celsius === unknown ? [] : numberOr(criticalCelsius, numberOr(highCelsius, celsiusMax)) - celsius,
+  );
+  const worn = (wear === unknown ? [] : wear).flatMap(({ usedPercent }) => (usedPercent === unknown ? [] : usedPercent));
+  return {
+    thermalMargin: margins.length === 0 ? unknown : Math.floor(Math.min(...margins)),
+    wear: worn.length === 0 ? unknown : Math.ceil(Math.max(...worn)),
+  };
+}
+
+/** The node's own copy of the ledger. */
+export function reservedIn(view: View, node = ""): Reservation {
+  const diskBytes = [...volumesOf(view).values()]
+    .filter((order) => takesRoomOn(order, node))
+    .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  return assignmentsOf(view).reduce((sum, { reservation }) => plus(sum, reservation), { ...noReservation, diskBytes });
+}

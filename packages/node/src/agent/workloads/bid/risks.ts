@@ -1,0 +1,90 @@
+/** What a node could run, and refuses unless an operator has accepted the risk with a label: docs/internals/tenancy.md. */
+import { realpath, stat } from "node:fs/promises";
+import type { BidRequest } from "@aether/core/internal/workloads/bid/protocol";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import { needsOf } from "@aether/core/internal/workloads/spec/needs";
+import { lackOfFilter } from "../../delivery/dns/tenant-filter.ts";
+import { accountOf, lackOfSwitch } from "../runtime/account.ts";
+import { tenantUids } from "../runtime/confinement.ts";
+import { lackOfPortFilter } from "../runtime/port-filter.ts";
+import { obstacleOf, runTool } from "../runtime/tool.ts";
+
+type Lacks = Readonly<Record<string, string>>;
+
+export interface RiskPorts {
+  readonly node: string;
+  /** The state folder of the member on this machine, if this is its agent. */
+  readonly memberFolder?: string | undefined;
+  readonly labels: () => Readonly<Record<string, string>>;
+}
+
+const labels = { tenants: "allow-unconfined-tenants", member: "allow-member-access" } as const;
+/** Besides its state folder: the ways to its memory, its disk and its join file. Folders inside /dev hold no disks. */
+const foldersOfMember = ["/proc", "/dev", "/etc/aether"];
+
+export class Risks {
+  readonly #p: RiskPorts;
+
+  constructor(p: RiskPorts) {
+    this.#p = p;
+  }
+
+  get allowsUnconfined(): boolean {
+    return this.#p.labels()[labels.tenants] === "yes";
+  }
+
+  /** The lacks of a bid, from those that the probes have found. Labels count at once, so nothing here is remembered. */
+  async lacks(requests: readonly Pick<BidRequest, "needs">[], probed: Lacks): Promise<Lacks> {
+    const lacks = Object.entries(probed).flatMap(([need, why]): [string, string][] => {
+      if (!need.startsWith("isolation:")) return [[need, why]];
+      return this.allowsUnconfined ? [] : [[need, this.#refusal(`it cannot keep tenants apart: ${why}`, labels.tenants)]];
+    });
+    // The user in other requests is a volume's owner.
+    const asked = requests.flatMap(({ needs }) => needs.filter((need) => needs.includes("process") || !need.startsWith("user:")));
+    for (const need of new Set(asked)) {
+      // A folder that is still being looked at may hang.
+      const why = Object.hasOwn(probed, need) ? null : await this.#wayToMember(need);
+      if (why !== null) lacks.push([need, this.#refusal(`${why} could read its member's cluster secret`, labels.member)]);
+    }
+    return Object.fromEntries(lacks);
+  }
+
+  /** The same when the placement arrives: a bid does not wait for a slow probe, and a label may have gone since. */
+  async refusalOf({ template, isolation = [] }: Assignment, lackOf: (need: string) => Promise<string | null>) {
+    const probed: Record<string, string> = {};
+    for (const need of isolation) await lackOf(need).then((why) => why !== null && (probed[need] = why));
+    return Object.values(await this.lacks([{ needs: needsOf(template, undefined) }], probed))[0] ?? null;
+  }
+
+  async #wayToMember(need: string): Promise<string | null> {
+    const [{ memberFolder }, [, kind, what = ""]] = [this.#p, /^(user|folder):(.*)$/s.exec(need) ?? []];
+    if (memberFolder === undefined || kind === undefined || this.#p.labels()[labels.member] === "yes") return null;
+    if (kind === "folder") {
+      const [mounted = "", ...guarded] = await Promise.all([what, memberFolder, ...foldersOfMember].map(resolved));
+      const isWay = (path: string): boolean => path.startsWith(mounted) || (path !== "/dev/" && mounted.startsWith(path));
+      return guarded.some(isWay) ? "such a mount" : null;
+    }
+    // A user that cannot be looked up is a lack of its own.
+    const [account, owner] = await Promise.all([accountOf(what).catch(() => null), stat(memberFolder).catch(() => null)]);
+    return account !== null && [0, owner?.uid].includes(account?.uid ?? process.getuid?.()) ? `the user ${what}` : null;
+  }
+
+  #refusal(why: string, label: string): string {
+    return `${why}; to accept that: aether node label ${this.#p.node} ${label}=yes`;
+  }
+}
+
+/** Why this node cannot keep a tenant's "process" or "qemu" from other tenants, or null. */
+export async function lackOfIsolation(runtime: string): Promise<string | null> {
+  if (runtime === "qemu" && process.env["AETHER_VM_NETWORK"] === "isolated") return null;
+  if (process.getuid?.() !== 0) return "its agent does not run as root";
+  const probes =
+    runtime === "qemu"
+      ? [obstacleOf(runTool("setpriv", ["--version"]))]
+      : [lackOfSwitch({ name: null, uid: tenantUids.from, gid: tenantUids.from }), lackOfPortFilter()];
+  // The remedy must fit behind it.
+  return (await Promise.all([lackOfFilter(), ...probes])).find((lack) => lack !== null)?.slice(0, 100) ?? null;
+}
+
+/** With a slash at its end. */
+const resolved = async (path: string): Promise<string> => (await realpath(path).catch(() => path)).replace(/\/?$/, "/");

@@ -1,0 +1,40 @@
+/** Ends the workloads in a data folder whose agent does not run. Volumes stay. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { clearAddresses } from "../../delivery/addresses/kernel.ts";
+import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
+import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
+import { certificatesFile, type AgentFolder } from "../../folder.ts";
+import { endService } from "../runtime/cgroups.ts";
+import { Runtimes } from "../runtime/list.ts";
+import { removeTree } from "../runtime/remove-tree.ts";
+import type { TaskRecord } from "../tasks/ports.ts";
+import { TaskStore } from "./task-store.ts";
+
+const graceMsMax = { halt: 60_000, remove: 10_000, kill: 0 };
+
+/** After `halt` the next agent starts them again. `remove` and `kill` also delete their folders. */
+export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax): Promise<void> {
+  const [store, runtimes] = [new TaskStore(folder), new Runtimes(folder.path)];
+  const kill = (id: string): Promise<void> => runtimes.launcher.remove(store.placeOf(id));
+  const end = async (record: TaskRecord): Promise<void> => {
+    const { task, cause } = record;
+    if (task === null) return;
+    const runtime = await runtimes.of(task);
+    if (how === "halt" && cause === null && (await runtime.observe(task)).state === "running")
+      await store.save({ ...record, cause: { why: "interrupted", message: "the node was stopped" } });
+    await runtime.stop(task, Math.min(task.template.stop.graceMs, graceMsMax[how]));
+    if (how !== "halt") await runtime.remove(task);
+  };
+  await new ProxyFolder(folder.path).clear();
+  const { records } = await store.load(kill);
+  const ends = records.map((record) => end(record));
+  await Promise.allSettled(ends);
+  await Promise.all(records.map(({ id }) => kill(id)));
+  await clearAddresses(folder.path);
+  await new DeadmanProcess(folder.path).dismiss();
+  endService(folder.path);
+  await Promise.all(ends);
+  const kept = [store.path, join(folder.path, "artifacts"), join(folder.path, certificatesFile)];
+  if (how !== "halt") for (const path of kept.filter(existsSync)) await removeTree(path);
+}

@@ -1,0 +1,139 @@
+/**
+ * Ports that workloads have given up, and that a silent node may still send their traffic to. No stranger gets them
+ * (docs/internals/routing.md, "Held ports").
+ */
+import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { leaseMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { heldPortsFile, type AgentFolder } from "../../folder.ts";
+import type { AgentClock, AgentPorts } from "../../ports.ts";
+import type { Task } from "../runtime/runtime.ts";
+import { reasonOf } from "../tasks/record.ts";
+
+export type PortUser = Pick<Task, "tenant" | "workload" | "type">;
+
+export interface HoldPorts extends Pick<AgentPorts, "log"> {
+  readonly folder: Pick<AgentFolder, "read" | "save">;
+  readonly clock: Pick<AgentClock, "now">;
+}
+
+/** As it is stored. `name`: of the port in the template. */
+interface Owner extends Pick<Task, "tenant" | "workload"> {
+  readonly name: string;
+}
+
+interface Hold {
+  readonly owner: Owner;
+  /** Since when the leader has been heard without a gap, and since when no lost node stands in the way. */
+  heardSince: number;
+  clearSince: number;
+  /** A node that was lost after this index was heard after the port was given up. */
+  index: number;
+}
+
+/**
+ * By then a node that was silent is `lost`, also under a new leader that grants it two minutes. And one that has returned has all
+ * endpoints, which takes up to 160 s in a storm of sessions.
+ */
+export const settleMs = 300_000;
+
+/** The releases of a service are the workloads NAME-r1, NAME-r2 … */
+const serviceOf = (workload: string): string => workload.replace(/-r\d+$/, "");
+
+export class PortHolds {
+  readonly #p: HoldPorts;
+  readonly #holds = new Map<number, Hold>();
+  #confirmedAt = -Infinity;
+  #lost: Horizon["lost"];
+  #saving = Promise.resolve();
+
+  constructor(p: HoldPorts) {
+    this.#p = p;
+  }
+
+  get ports(): readonly number[] {
+    return [...this.#holds.keys()];
+  }
+
+  /** What frees ports, for the end of a message. */
+  get advice(): string {
+    const node = this.#lost?.node;
+    return node === undefined
+      ? `it is free after ${settleMs / 60_000} minutes in which all nodes are heard`
+      : `the lost node ${node} may still route there; if it is off for good: aether node shutdown ${node} --force --reason gone`;
+  }
+
+  async load(): Promise<void> {
+    const stored = await this.#p.folder.read<[number, Owner][]>(heldPortsFile).catch((error: unknown) => {
+      this.#p.log.warn("held-ports-lost", { why: reasonOf(error) });
+    });
+    for (const [port, owner] of stored ?? []) this.#holds.set(port, this.#newHold(owner));
+  }
+
+  has = (port: number): boolean => this.#holds.has(port);
+
+  /** Those that this workload had under this name. To take them again keeps a crash loop from using up the range. */
+  ownedBy({ tenant, workload }: PortUser, name: string): readonly number[] {
+    const isOwn = (owner: Owner): boolean => owner.tenant === tenant && owner.workload === workload && owner.name === name;
+    return [...this.#holds].flatMap(([port, { owner }]) => (isOwn(owner) ? [port] : []));
+  }
+
+  /**
+   * Why this workload cannot have a fixed port, or null. A service's next release must get it. So does any workload of the same
+   * tenant while no lost node is in the way: people hand such ports on by choice, and would otherwise always wait for minutes.
+   */
+  obstacle({ tenant, workload }: PortUser, port: number): string | null {
+    const hold = this.#holds.get(port);
+    if (hold === undefined) return null;
+    const isKin = serviceOf(hold.owner.workload) === serviceOf(workload) || !this.#isBlocked(hold);
+    return hold.owner.tenant === tenant && isKin ? null : `port ${port} is held for its last workload: ${this.advice}`;
+  }
+
+  /** Resolves when it is on disk. Nothing routes to a job. */
+  hold({ tenant, workload, type }: PortUser, ports: Task["ports"]): Promise<void> {
+    const given = type === "job" ? [] : Object.entries(ports);
+    for (const [name, port] of given) this.#holds.set(port, this.#newHold({ tenant, workload, name }));
+    return given.length === 0 ? Promise.resolve() : this.#save();
+  }
+
+  /** Call it with each confirmed heartbeat. Returns whether ports have come free. */
+  confirm(horizon: Horizon = { index: 0 }): boolean {
+    const [now, before] = [this.#p.clock.now(), this.#holds.size];
+    // Nobody is judged without a leader. And after a recovery, indexes start again.
+    const hadGap = now - this.#confirmedAt > leaseMs;
+    [this.#confirmedAt, this.#lost] = [now, horizon.lost];
+    for (const [port, hold] of this.#holds) {
+      if (hadGap) Object.assign(hold, this.#newHold(hold.owner));
+      if (hold.index === Infinity && now - hold.heardSince >= settleMs) hold.index = horizon.index;
+      if (this.#isBlocked(hold)) hold.clearSince = now;
+      else if (now - hold.clearSince >= settleMs) this.#holds.delete(port);
+    }
+    if (this.#holds.size === before) return false;
+    void this.#save();
+    return true;
+  }
+
+  /** No write outlasts this. */
+  close = (): Promise<void> => this.#saving;
+
+  #isBlocked({ index }: Hold): boolean {
+    return this.#lost !== undefined && this.#lost.index <= index;
+  }
+
+  #newHold(owner: Owner): Hold {
+    const now = this.#p.clock.now();
+    return { owner, heardSince: now, clearSince: now, index: Infinity };
+  }
+
+  /** It never rejects: a full disk must not keep a workload from ending. */
+  #save(): Promise<void> {
+    const save = () =>
+      this.#p.folder.save(
+        heldPortsFile,
+        Array.from(this.#holds, ([port, { owner }]) => [port, owner]),
+      );
+    this.#saving = this.#saving
+      .then(save)
+      .catch((error: unknown) => this.#p.log.warn("held-ports-not-saved", { why: reasonOf(error) }));
+    return this.#saving;
+  }
+}

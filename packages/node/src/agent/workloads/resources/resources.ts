@@ -1,0 +1,161 @@
+/** What tasks get of a real node: the port `resources` of the supervisor. */
+import { chmod, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
+import type { NodeNames } from "../../delivery/dns/node-names.ts";
+import { accountFor, opensFolder } from "../runtime/account.ts";
+import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
+import { fillText } from "../runtime/references.ts";
+import type { Inputs, Task } from "../runtime/runtime.ts";
+import type { SecretOutage } from "../tasks/ports.ts";
+import { PortClaims } from "./addresses.ts";
+import { ownVariables } from "./environment.ts";
+import type { PortHolds } from "./port-holds.ts";
+import { rewriteFile } from "./rewrite-file.ts";
+import { fileWithSecrets, withSecrets, type SecretOf } from "./secrets.ts";
+import type { TaskSecrets } from "./task-secrets.ts";
+import type { TaskStore } from "./task-store.ts";
+import { attachVolumes, deleteVolume, type VolumeSources } from "../../storage/volumes/volumes.ts";
+
+interface Sources extends VolumeSources {
+  readonly node: string;
+  readonly store: TaskStore;
+  readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "drain" | "release">;
+  readonly runtimes: Runtimes;
+  readonly secrets: TaskSecrets;
+  readonly holds?: PortHolds;
+  readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
+  readonly address: () => Promise<string>;
+  readonly lackOf: (need: string) => Promise<string | null>;
+  /** Why the node must not take it, although it could. */
+  readonly refusalOf?: (assignment: Assignment) => Promise<string | null>;
+  /** Ends the tenants' processes that listen at its fixed ports. */
+  readonly evictSquatters?: (template: Assignment["template"]) => Promise<void>;
+}
+
+export class Resources {
+  readonly ports: PortClaims;
+  readonly #s: Sources;
+  readonly #environments = new Map<string, Inputs["environment"]>();
+
+  constructor(sources: Sources) {
+    this.#s = sources;
+    this.ports = new PortClaims(sources.holds);
+  }
+
+  async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
+    const { template } = assignment;
+    // A bid does not wait for a slow probe.
+    const lack = (await this.#s.lackOf(runtimeNameOf(assignment))) ?? (await this.#s.refusalOf?.(assignment)) ?? null;
+    if (lack !== null) throw new Error(lack);
+    const account = await accountFor(assignment);
+    const isOpen = account === undefined && (await opensFolder(template));
+    const artifacts: Record<string, string> = {};
+    for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
+    const volumes = await attachVolumes(this.#s, assignment);
+    await this.#s.evictSquatters?.(template);
+    const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template, {}, assignment)];
+    return {
+      ...assignment,
+      ...this.#s.store.placeOf(id),
+      host,
+      ports,
+      artifacts,
+      volumes,
+      ...(account && { account }),
+      ...(isOpen && { isOpen }),
+    };
+  }
+
+  awaitedService = (task: Task): string | undefined => this.#s.names.awaitedBy(task);
+  drain = (task: Task, isOver: () => boolean): Promise<void> => this.#s.names.drain(task, isOver);
+
+  async renew(task: Task): Promise<Task> {
+    const host = await this.#s.address().catch(() => task.host);
+    await this.#s.evictSquatters?.(task.template);
+    return {
+      ...(await this.#s.names.attach(task)),
+      host,
+      ports: await this.ports.assign(task.id, task.template, task.ports, task),
+      volumes: await attachVolumes(this.#s, task),
+    };
+  }
+
+  async inputsOf(task: Task): Promise<Inputs> {
+    const secrets = await this.#s.secrets.of(task);
+    const files: Inputs["files"][number][] = [];
+    for (const [at, { path, content, mode }] of task.template.files.entries()) {
+      const source = this.#sourceOf(task, at, content);
+      await rm(source, { force: true });
+      await writeFile(source, fileWithSecrets(fillText(task, content), task.tenant, secrets.read), { mode: 0o600 });
+      // All users can pass through the run folder of such a task.
+      await chmod(source, task.account || task.isOpen ? mode & 0o700 : mode);
+      files.push({ path, source, mode });
+    }
+    const userData = task.template.vm?.userData;
+    const inputs = {
+      environment: this.#newEnvironment(task, secrets.read),
+      files,
+      userData: userData && withSecrets(fillText(task, userData), task.tenant, secrets.read),
+    };
+    await secrets.seal();
+    return inputs;
+  }
+
+  fetchSecrets(task: Task): Promise<SecretOutage | null> {
+    return this.#s.secrets.fetch(task);
+  }
+
+  async rewriteOf(task: Task): Promise<(() => Promise<void>) | null> {
+    const secrets = await this.#s.secrets.of(task);
+    const stale: (readonly [source: string, bytes: Buffer])[] = [];
+    for (const [at, { content }] of task.template.files.entries()) {
+      if (!content.includes("${secrets:")) continue;
+      const [source, bytes] = [
+        this.#sourceOf(task, at, content),
+        fileWithSecrets(fillText(task, content), task.tenant, secrets.read),
+      ];
+      if ((await readFile(source).catch(() => null))?.equals(bytes) !== true) stale.push([source, bytes]);
+    }
+    const rewrite = async (): Promise<void> => {
+      for (const [source, bytes] of stale) await rewriteFile(source, bytes, task.template.kind === "container");
+    };
+    return stale.length === 0 ? null : rewrite;
+  }
+
+  /** That of its latest start, if this process made it. */
+  async environmentOf(task: Task): Promise<Inputs["environment"]> {
+    return this.#environments.get(task.id) ?? this.#newEnvironment(task, (await this.#s.secrets.of(task)).read);
+  }
+
+  async release(id: string, task?: Task): Promise<void> {
+    if (task !== undefined) await this.ports.hold(task, task.ports);
+    this.ports.release(id);
+    this.#s.names.release(id);
+    this.#environments.delete(id);
+    this.#s.secrets.forget(id);
+    await this.#s.runtimes.launcher.remove(this.#s.store.placeOf(id));
+    await this.#s.store.trim(id);
+  }
+
+  async deleteVolume(id: string, storage: Storage): Promise<void> {
+    await deleteVolume(this.#s, id, storage);
+  }
+
+  /** A file with a secret is in memory. */
+  #sourceOf(task: Task, at: number, content: string): string {
+    return join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
+  }
+
+  /** The template's variables win. */
+  #newEnvironment(task: Task, read: SecretOf): Inputs["environment"] {
+    const filled = Object.entries(task.template.environment).map(
+      ([name, text]) => [name, withSecrets(fillText(task, text), task.tenant, read)] as const,
+    );
+    const environment = { ...ownVariables(task, this.#s.node), ...Object.fromEntries(filled) };
+    this.#environments.set(task.id, environment);
+    return environment;
+  }
+}

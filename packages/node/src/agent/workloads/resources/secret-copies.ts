@@ -1,0 +1,65 @@
+/** The encrypted copy of a task's secrets: on disk if the task stays, else in memory until the next boot (docs/internals/runtimes.md). */
+import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
+import { rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { AgentFolder } from "../../folder.ts";
+import { isOwnFolder, makeRunFolder, runPath } from "../runtime/launcher.ts";
+import type { Task } from "../runtime/runtime.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+
+export type Copy = ReadonlyMap<string, string>;
+
+const algorithm = "aes-256-gcm";
+const [nonceBytes, tagBytes] = [12, 16];
+const fileOf = (id: string): string => join("tasks", id, "sealed.json");
+
+export class SecretCopies {
+  readonly #folder: AgentFolder;
+  readonly #agentKey: string;
+
+  constructor(folder: AgentFolder, agentKey: string) {
+    [this.#folder, this.#agentKey] = [folder, agentKey];
+  }
+
+  /** Rejects when it is damaged. */
+  async load(task: Task): Promise<Copy> {
+    const inMemory = () => (isOwnFolder(runPath(task)) ? textIn(join(runPath(task), "sealed")) : "");
+    const stored = task.template.stay === true ? await this.#folder.read<string>(fileOf(task.id)) : inMemory();
+    return unseal(this.#agentKey, task.id, stored);
+  }
+
+  async save(task: Task, copy: Copy): Promise<void> {
+    const sealed = seal(this.#agentKey, task.id, copy);
+    if (task.template.stay === true) return this.#folder.save(fileOf(task.id), sealed);
+    const file = join(makeRunFolder(task), "sealed");
+    await writeFile(`${file}.new`, sealed, { mode: 0o600 });
+    await rename(`${file}.new`, file);
+  }
+}
+
+/** A copy in this file of the data folder. */
+export const copyOnDisk = (folder: AgentFolder, agentKey: string, file: string) => ({
+  load: async (): Promise<Copy> => unseal(agentKey, `/${file}`, await folder.read<string>(file)),
+  save: (copy: Copy): Promise<void> => folder.save(file, seal(agentKey, `/${file}`, copy)),
+});
+
+/** `owner`: a task's id, or a text that is none. */
+const keyOf = (agentKey: string, owner: string): Buffer =>
+  Buffer.from(hkdfSync("sha256", agentKey, "aether-sealed-secrets", owner, 32));
+
+function seal(agentKey: string, owner: string, copy: Copy): string {
+  const nonce = randomBytes(nonceBytes);
+  const cipher = createCipheriv(algorithm, keyOf(agentKey, owner), nonce);
+  return Buffer.concat([nonce, cipher.update(JSON.stringify([...copy])), cipher.final(), cipher.getAuthTag()]).toString("base64");
+}
+
+function unseal(agentKey: string, owner: string, sealed: string | null): Copy {
+  if (sealed === null || sealed === "") return new Map();
+  const bytes = Buffer.from(sealed, "base64");
+  const decipher = createDecipheriv(algorithm, keyOf(agentKey, owner), bytes.subarray(0, nonceBytes), {
+    authTagLength: tagBytes,
+  });
+  decipher.setAuthTag(bytes.subarray(-tagBytes));
+  const plain = Buffer.concat([decipher.update(bytes.subarray(nonceBytes, -tagBytes)), decipher.final()]);
+  return new Map(JSON.parse(plain.toString()) as [string, string][]);
+}

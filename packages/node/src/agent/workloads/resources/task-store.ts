@@ -1,0 +1,76 @@
+/** The folder `tasks` of an agent: docs/internals/runtimes.md. */
+import { existsSync } from "node:fs";
+import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { AgentFolder } from "../../folder.ts";
+import { AgentFault } from "../../host.ts";
+import { bootId } from "../runtime/processes.ts";
+import { removeTree } from "../runtime/remove-tree.ts";
+import { logName } from "../runtime/shim.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import type { StoredWork, TaskRecord } from "../tasks/ports.ts";
+import { newRecord } from "../tasks/record.ts";
+import { isId } from "../tasks/view.ts";
+
+const recordName = "task.json";
+
+export class TaskStore {
+  readonly path: string;
+  readonly #folder: AgentFolder;
+  readonly #leaseFile: string;
+  #leaseSaved = Promise.resolve();
+  #leaseUntil = 0;
+
+  constructor(folder: AgentFolder) {
+    this.#folder = folder;
+    this.path = join(folder.path, "tasks");
+    this.#leaseFile = join(this.path, ".lease");
+  }
+
+  placeOf = (id: string) => ({ id, folder: join(this.path, id) });
+
+  /** A damaged record cannot say whether its task has run. So `kill` ends that task, and it counts as stopped. */
+  async load(kill: (id: string) => Promise<void>): Promise<StoredWork> {
+    const records: TaskRecord[] = [];
+    for (const id of (await namesOf(this.path)).filter(isId)) {
+      const record = await this.#folder.read<TaskRecord>(join("tasks", id, recordName)).catch(async (error: unknown) => {
+        if (!(error instanceof AgentFault) || error.kind !== "damaged") throw error;
+        await kill(id);
+        return newRecord(id, { phase: "stopped", message: "its record on the node was damaged; check the disk" });
+      });
+      if (record === null) await this.delete(id);
+      else records.push(record);
+    }
+    const [boot, until] = textIn(this.#leaseFile).split(" ");
+    return { records, leaseUntil: (boot === bootId() && Number(until)) || 0 };
+  }
+
+  async save(record: TaskRecord): Promise<void> {
+    await mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 });
+    // The task's folder may be new.
+    const synced = open(this.path).then((parent) => parent.sync().finally(() => void parent.close()));
+    await Promise.all([this.#folder.save(join("tasks", record.id, recordName), record), synced]);
+  }
+
+  /** Leaves the record and the log. */
+  async trim(id: string): Promise<void> {
+    for (const name of await namesOf(join(this.path, id)))
+      if (name !== recordName && !name.startsWith(logName)) await removeTree(join(this.path, id, name));
+  }
+
+  delete = (id: string): Promise<void> => this.trim(id).then(() => rm(join(this.path, id), { recursive: true, force: true }));
+
+  /** If this fails, the next process only stops its singletons until it has a lease of its own. */
+  saveLease(until: number): void {
+    if (until === this.#leaseUntil) return;
+    this.#leaseUntil = until;
+    const save = async (): Promise<void> => {
+      await mkdir(this.path, { recursive: true, mode: 0o700 });
+      await writeFile(`${this.#leaseFile}.new`, `${bootId()} ${until}`);
+      await rename(`${this.#leaseFile}.new`, this.#leaseFile);
+    };
+    this.#leaseSaved = this.#leaseSaved.then(save).catch(() => undefined);
+  }
+}
+
+const namesOf = (folder: string): Promise<readonly string[]> => (existsSync(folder) ? readdir(folder) : Promise.resolve([]));

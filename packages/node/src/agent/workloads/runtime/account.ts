@@ -1,0 +1,156 @@
+/** Runs a process as another user than the agent's: docs/internals/runtimes.md. */
+import { chmod, mkdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { confinementLines, isConfined, prepareConfinement, tenantAccountOf } from "./confinement.ts";
+import { runPath } from "./launcher.ts";
+import { withReadOnlyVolumes } from "./read-only.ts";
+import { mountLines, withResolver } from "./resolver-mounts.ts";
+import type { Account, Task } from "./runtime.ts";
+import { systemPath, type Program } from "./shim.ts";
+import { obstacleOf, runTool, ToolError } from "./tool.ts";
+import { workFolderOf } from "./work-folder.ts";
+
+/** The exit code of getent(1). */
+const notFound = 2;
+
+/** `user` is USER[:GROUP], by name or number. Undefined: the agent's own. */
+export async function accountOf(user = process.env["AETHER_WORKLOAD_USER"] ?? ""): Promise<Account | undefined> {
+  if (user === "") return undefined;
+  const [login = "", group] = user.split(":");
+  const [name = null, , uid = login, ownGid = login] = await entryOf("passwd", login);
+  const gid = group === undefined ? ownGid : ((await entryOf("group", group))[2] ?? group);
+  if (Number(uid) === process.getuid?.() && (group === undefined || Number(gid) === process.getgid?.())) return undefined;
+  if (process.getuid?.() !== 0) throw new Error(`the user ${user} needs an agent that runs as root`);
+  return { name, uid: Number(uid), gid: Number(gid) };
+}
+
+/** The user of its process. A tenant's process that cannot be confined does not start. */
+export async function accountFor(assignment: Assignment): Promise<Account | undefined> {
+  const own = tenantAccountOf(assignment);
+  if (own === undefined) return assignment.template.kind === "process" ? accountOf(assignment.template.user) : undefined;
+  const why = await lackOfSwitch(own);
+  if (why === null) return own;
+  throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
+}
+
+/** Why no process can run as this user, or null. */
+export const lackOfUser = (user?: string): Promise<string | null> =>
+  obstacleOf(accountOf(user).then((account) => account && trySwitch(account)));
+
+export const lackOfSwitch = (account: Account): Promise<string | null> => obstacleOf(trySwitch(account));
+
+const trySwitch = (account: Account) => runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"]);
+
+/**
+ * Whether a process of root gets its folder at a path that children which drop privileges can pass, as nginx's workers do. That path exists
+ * only in its own mount namespace. Workloads of earlier releases may hand theirs to a daemon of the node, so they keep the real one.
+ */
+export async function opensFolder({ kind, references, unpack }: Template): Promise<boolean> {
+  if (kind !== "process" || (references ?? unpack) === undefined || process.getuid?.() !== 0) return false;
+  return (await obstacleOf(runTool("unshare", ["--mount", "true"]))) === null;
+}
+
+/** A volume without an owner or mode is closed to other users anyway, and keeps its lasting path. */
+const isMounted = ({ account, isOpen, template }: Task, name: string): boolean =>
+  account !== undefined ||
+  (isOpen === true && template.volumes.some((each) => each.name === name && (each.owner ?? each.mode) !== undefined));
+
+/** The working folder and the volumes as the process sees them. Another user cannot pass through the agent's data folder. */
+export const homeOf = (task: Task): string => (task.account || task.isOpen ? join(runPath(task), "work") : workFolderOf(task));
+export const volumePathOf = (task: Task, name: string): string =>
+  isMounted(task, name) ? join(runPath(task), `volume-${name}`) : (task.volumes[name]?.path ?? "");
+
+/** Gives the user its folders, and makes their mount points. chown follows no link, and changes the top of a tree last. */
+export async function handOver(task: Task, account: Account, runFolder: string): Promise<void> {
+  const { uid, gid } = account;
+  await chmod(runFolder, 0o711);
+  if (isConfined(task)) await prepareConfinement(task, account, homeOf(task));
+  for (const { folder, mountPoint, isOwned } of mountsOf(task)) {
+    await mkdir(mountPoint, { recursive: true });
+    if (!(isOwned ?? (await stat(folder)).uid === uid)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
+  }
+}
+
+/** Makes the mount points of an open task. */
+export async function openUp(task: Task, runFolder: string): Promise<void> {
+  await chmod(runFolder, 0o711);
+  for (const { mountPoint } of mountsOf(task)) await mkdir(mountPoint, { recursive: true });
+}
+
+/** Its PATH may be the workload's. */
+function inOpenFolder(task: Task, command: readonly string[]): readonly string[] {
+  if (task.isOpen !== true) return command;
+  const lines = [...bindLines(task).map((line) => `/bin/${line}`), `cd ${quoted(homeOf(task))}; unset OLDPWD`, 'exec "$@"'];
+  return ["/usr/bin/unshare", "--mount", "--propagation=slave", ...shell(lines), ...command];
+}
+
+/** The variables travel under other names, so that PATH or LD_PRELOAD cannot steer what still runs as root. */
+export function asAccount(task: Task, program: Program): Program {
+  const { account, template } = task;
+  if (account === undefined)
+    return withReadOnlyVolumes(task, { ...program, command: withResolver(task, inOpenFolder(task, program.command)) });
+  const variables = Object.entries(program.environment);
+  const hasLowPort = template.ports.some(({ host }) => host !== undefined && host < 1_024);
+  const capabilities = hasLowPort ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
+  const asRoot = [
+    ...bindLines(task),
+    ...mountLines(task.resolver?.files),
+    // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
+    `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
+    ...(isConfined(task) ? confinementLines(task) : []),
+    `exec setpriv ${[...switchOptions(account), ...capabilities].join(" ")} "$@"`,
+  ];
+  const asUser = [
+    `cd ${quoted(homeOf(task))}; unset OLDPWD`,
+    ...variables.map(([name], at) => `export ${quoted(name)}="$AETHER__${at}"; unset AETHER__${at}`),
+    'exec "$@"',
+  ];
+  return {
+    command: ["unshare", "--mount", "--propagation=slave", ...shell(asRoot), ...shell(asUser), ...program.command],
+    environment: { PATH: systemPath, ...Object.fromEntries(variables.map(([, value], at) => [`AETHER__${at}`, value])) },
+    cwd: "/",
+  };
+}
+
+const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
+
+const bindLines = (task: Task): readonly string[] =>
+  mountsOf(task).map(
+    ({ folder, mountPoint, readOnly }) => `mount -n --bind ${readOnly ? "-o ro " : ""}${quoted(folder)} ${quoted(mountPoint)}`,
+  );
+
+const mountsOf = (task: Task) => [
+  { folder: workFolderOf(task), mountPoint: homeOf(task), isOwned: undefined, readOnly: false },
+  ...task.template.volumes
+    .filter(({ name }) => isMounted(task, name))
+    .map(({ name, readOnly = false }) => {
+      const { path: folder = "", isOwned } = task.volumes[name] ?? {};
+      return { folder, mountPoint: volumePathOf(task, name), isOwned, readOnly };
+    }),
+];
+
+const switchOptions = ({ name, uid, gid }: Account): readonly string[] => [
+  `--reuid=${uid}`,
+  `--regid=${gid}`,
+  name === null ? "--clear-groups" : "--init-groups",
+  "--no-new-privs",
+];
+
+/** A number needs no entry. Nine digits stay clear of 2^32 - 1, which tells the kernel to change nothing. */
+async function entryOf(database: "passwd" | "group", key: string): Promise<readonly string[]> {
+  // This saves most starts a child process.
+  const local = textIn(`/etc/${database}`)
+    .split("\n")
+    .find((line) => line.startsWith(`${key}:`));
+  try {
+    return (local ?? (await runTool("getent", [database, "--", key], { timeout: 10_000 }))).split(":");
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.exitCode !== notFound) throw error;
+    if (/^\d{1,9}$/.test(key)) return [];
+    throw new Error(`the node has no ${database === "group" ? "group" : "user"} ${key}`, { cause: error });
+  }
+}

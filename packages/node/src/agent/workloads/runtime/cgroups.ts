@@ -1,0 +1,171 @@
+/** Control groups of workloads, after the kernel's admin-guide/cgroup-v2.rst. Where they are is in docs/internals/runtimes.md. */
+import { spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { processOf, sendSignal } from "./processes.ts";
+
+/** 0: no limit. */
+export interface Limits {
+  readonly cpuMillis: number;
+  readonly memoryBytes: number;
+}
+
+export interface Confinement {
+  /** The workload's folder in each hierarchy, that of version 2 first. */
+  readonly cgroups: readonly string[];
+  /** Where its shim goes; empty: it stays with the agent. */
+  readonly shimCgroup: string;
+  readonly unenforced: PlacementReport["unenforced"];
+}
+
+const mount = "/sys/fs/cgroup";
+const periodUs = 100_000;
+const pidsMax = 8_192;
+/** Members have the default, 100. */
+const weight = 50;
+const parentInodes = new Map<string, number | undefined>();
+
+/** Makes the cgroups that this agent may make, and sets the limits that they can hold. */
+export function confine(dataDir: string, id: string, limits: Limits | null): Confinement {
+  const isUnified = existsSync(join(mount, "cgroup.controllers"));
+  const hasSystemd = isUnified && process.getuid?.() === 0 && existsSync("/run/systemd/system");
+  const service = hasSystemd ? delegatedService(dataDir) : null;
+  const own = isUnified ? ownCgroup("", "") : [...ownCgroup("unified", ""), ...ownCgroup("cpu"), ...ownCgroup("pids")];
+  if (isUnified && !hasSystemd) own.forEach(vacate);
+  const parents = service === null ? own.map((path) => join(path, nameOf(dataDir))).filter(make) : [service];
+  for (const parent of parents.filter(isNew)) {
+    enableControllers(parent);
+    for (const file of ["cpu.weight", "io.weight"]) write(parent, file, weight);
+    write(parent, "cpu.shares", (1_024 * weight) / 100);
+  }
+  // The prefix keeps a workload named "cpu" apart from the kernel's files.
+  const cgroups = parents.map((parent) => join(parent, `w-${id}`)).filter(make);
+  const unenforced = limits === null ? [] : setLimits(cgroups, limits);
+  return { cgroups, shimCgroup: service === null ? "" : join(service, "shims"), unenforced };
+}
+
+/** To this process. One that was removed and made again has another inode. */
+function isNew(parent: string): boolean {
+  const [before, inode] = [parentInodes.get(parent), statSync(parent, { throwIfNoEntry: false })?.ino];
+  parentInodes.set(parent, inode);
+  return inode !== before;
+}
+
+function setLimits(cgroups: readonly string[], { cpuMillis, memoryBytes }: Limits): Confinement["unenforced"] {
+  const set = (file: string, value: string | number): boolean => cgroups.some((cgroup) => write(cgroup, file, value));
+  const quotaUs = Math.max(1_000, (cpuMillis * periodUs) / 1_000);
+  const holds = {
+    cpu: cpuMillis === 0 || set("cpu.max", `${quotaUs} ${periodUs}`) || set("cpu.cfs_quota_us", quotaUs),
+    memory: memoryBytes === 0 || set("memory.max", memoryBytes),
+  };
+  set("memory.swap.max", 0);
+  set("memory.oom.group", 1);
+  set("pids.max", pidsMax);
+  return (["cpu", "memory"] as const).filter((limit) => !holds[limit]);
+}
+
+const unifiedMount = (): string => (existsSync(join(mount, "cgroup.controllers")) ? mount : join(mount, "unified"));
+
+export const canMakeUnified = (): boolean => succeeds(() => accessSync(join(unifiedMount(), "cgroup.procs"), constants.W_OK));
+
+/** The cgroup of version 2 among a task's, as nftables names it. */
+export function unifiedPlaceOf([cgroup = ""]: readonly string[]): { readonly level: number; readonly path: string } | undefined {
+  if (!cgroup.startsWith(`${unifiedMount()}/`)) return undefined;
+  return { level: relative(unifiedMount(), cgroup).split("/").length, path: relative(mount, cgroup) };
+}
+
+/** With those of the cgroups below it. */
+export const pidsIn = (cgroup: string): readonly number[] =>
+  treeOf(cgroup).flatMap((path) => (textIn(join(path, "cgroup.procs")).match(/\d+/g) ?? []).map(Number));
+
+export function killAll(cgroup: string): void {
+  if (!write(cgroup, "cgroup.kill", 1)) for (const pid of pidsIn(cgroup)) sendSignal(pid, "SIGKILL");
+}
+
+export const sawOom = (cgroup: string): boolean => /^oom_kill [1-9]/m.test(textIn(join(cgroup, "memory.events")));
+
+/** The parent goes with its last workload. */
+export function removeCgroup(cgroup: string): void {
+  for (const path of [...treeOf(cgroup), dirname(cgroup)]) succeeds(() => rmdirSync(path));
+}
+
+/** Ends the service that holds the agent's workloads, if it has one. */
+export const endService = (dataDir: string): void => killAll(serviceCgroup(dataDir));
+
+const nameOf = (dataDir: string): string => `aether-work-${hash("sha256", dataDir).slice(0, 12)}`;
+const serviceCgroup = (dataDir: string): string => join(mount, "system.slice", `${nameOf(dataDir)}.service`);
+
+/** Of the unit that holds the workloads. `denied`: addresses, with commas between them, that the kernel keeps them from. */
+export function workUnitProperties(ownUnit: string | undefined, denied = ""): readonly string[] {
+  return [
+    "Description=Aether workloads",
+    "Type=exec",
+    "Delegate=yes",
+    "TasksMax=infinity",
+    `CPUWeight=${weight}`,
+    `IOWeight=${weight}`,
+    // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
+    ...(ownUnit?.startsWith("aether") === true ? [`Before=${ownUnit}`, "After=network.target"] : []),
+    ...(denied === "" ? [] : [`IPAddressDeny=${denied.replaceAll(",", " ")}`]),
+  ];
+}
+
+/** A cgroup that passes controllers on takes no process, so systemd could not restart an agent whose own unit held the workloads. */
+function delegatedService(dataDir: string): string | null {
+  const cgroup = serviceCgroup(dataDir);
+  const ownUnit = /([\w.-]+\.service)$/m.exec(textIn("/proc/self/cgroup"))?.[1];
+  const options = workUnitProperties(ownUnit, process.env["AETHER_WORKLOAD_DENY"]).map((one) => `--property=${one}`);
+  if (!existsSync(cgroup))
+    spawnSync("systemd-run", ["--collect", `--unit=${nameOf(dataDir)}`, ...options, "sleep", "infinity"], { timeout: 10_000 });
+  if (!make(join(cgroup, "shims"))) return null;
+  for (const pid of textIn(join(cgroup, "cgroup.procs")).match(/\d+/g) ?? []) write(cgroup, "shims/cgroup.procs", pid);
+  return cgroup;
+}
+
+function ownCgroup(folder: string, controller = folder): readonly string[] {
+  return [...textIn("/proc/self/cgroup").matchAll(/^\d+:([^:]*):(.*?)(?:\/aether-agent)?$/gm)]
+    .filter(([, controllers = ""]) => controllers.split(",").includes(controller))
+    .map(([, , path = ""]) => join(mount, folder, path))
+    .filter((path) => existsSync(join(path, "cgroup.procs")));
+}
+
+/** An agent that has its cgroup to itself moves one level down, so that the cgroup can pass controllers on. The root always can. */
+function vacate(cgroup: string): void {
+  if (existsSync(join(cgroup, "cgroup.type"))) {
+    const pids = (textIn(join(cgroup, "cgroup.procs")).match(/\d+/g) ?? []).map(Number);
+    const isAlone = pids.every((pid) => pid === process.pid || processOf(pid)?.parent === process.pid);
+    if (!isAlone || !make(join(cgroup, "aether-agent"))) return;
+    for (const pid of pids) write(cgroup, "aether-agent/cgroup.procs", pid);
+  }
+  enableControllers(cgroup);
+}
+
+function enableControllers(cgroup: string): void {
+  for (const controller of ["memory", "cpu", "pids", "io"]) write(cgroup, "cgroup.subtree_control", `+${controller}`);
+}
+
+/** Children first. */
+function treeOf(cgroup: string): readonly string[] {
+  try {
+    const children = readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+    return [...children.flatMap(({ name }) => treeOf(join(cgroup, name))), cgroup];
+  } catch {
+    return [];
+  }
+}
+
+const make = (cgroup: string): boolean => existsSync(cgroup) || succeeds(() => mkdirSync(cgroup));
+const write = (cgroup: string, file: string, value: string | number): boolean =>
+  existsSync(join(cgroup, file)) && succeeds(() => writeFileSync(join(cgroup, file), String(value), { flag: "r+" }));
+
+function succeeds(act: () => void): boolean {
+  try {
+    act();
+    return true;
+  } catch {
+    return false;
+  }
+}

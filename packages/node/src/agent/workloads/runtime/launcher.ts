@@ -1,0 +1,213 @@
+/** Runs one program of the host for a task, under a shim that outlives the agent. All state is in the task's folder. */
+import { spawn, type ChildProcessByStdio, type StdioOptions } from "node:child_process";
+import { hash, randomUUID } from "node:crypto";
+import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { constants } from "node:os";
+import { join } from "node:path";
+import type { Readable, Writable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
+import { Uncovered, uncoveredLine, type GuardOf, type Whereabouts } from "./guard.ts";
+import { bootId, isAlive, maskedDescriptors, parseProcess, processOf, signalGroup, type ProcessId } from "./processes.ts";
+import type { Observation, Task } from "./runtime.ts";
+import { shimScript, startScript, systemPath, type Program } from "./shim.ts";
+
+type Place = Pick<Task, "id" | "folder">;
+
+/** launch.json. */
+interface Launch extends Confinement {
+  readonly boot: string;
+  readonly shim: ProcessId | null;
+  /** The value of AETHER_MARK in a task without cgroups. */
+  readonly mark: string;
+}
+
+const lookMs = { running: 500, perWatch: 20, ending: 10 };
+/** How long the shim may take to write the last output. */
+const flushMs = 1_000;
+const tmpfsMagic = 0x01_02_19_94;
+
+export class Launcher {
+  readonly #dataDir: string;
+  /** An agent sets it before its first start. */
+  guardOf: GuardOf = async () => null;
+  readonly #watches = new Map<string, { readonly exited: Promise<Exit>; readonly look: () => void }>();
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+  }
+
+  /** Does nothing while the task runs. A program that is not found exits with 127. `prepare` gets its new, empty cgroups. */
+  async start(
+    task: Place,
+    program: Program & { readonly limits: Limits | null },
+    prepare?: (cgroups: readonly string[]) => Promise<unknown>,
+  ): Promise<void> {
+    if ((await this.observe(task)).state === "running") return;
+    const { id, folder } = task;
+    const guard = await this.guardOf(id);
+    launchOf(task).cgroups.forEach(removeCgroup);
+    for (const file of ["pid", "exit", "stopping"]) rmSync(join(folder, file), { force: true });
+    // The shim overwrites this, which works on a full disk too.
+    writeFileSync(join(folder, "exit.new"), "\n");
+    const confinement = confine(this.#dataDir, id, program.limits);
+    if (prepare !== undefined) await prepare(confinement.cgroups);
+    // Without a cgroup, a variable finds the children that have left the process group. podman has no limits, and helpers that must stay.
+    const mark = confinement.cgroups.length === 0 && program.limits !== null ? randomUUID() : "";
+    const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };
+    const gate = guard?.gate({ ...confinement, mark });
+    const args = [
+      "-c",
+      shimScript,
+      `aether-shim ${id}`,
+      confinement.cgroups[0] ?? "",
+      confinement.shimCgroup,
+      mark,
+      guard?.endedFile ?? "",
+    ];
+    const env = { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` };
+    const stdio: StdioOptions = ["pipe", "ignore", "pipe", ...maskedDescriptors()];
+    const child = spawn("/bin/sh", args, { cwd: folder, env, detached: true, stdio }) as ChildProcessByStdio<
+      Writable,
+      null,
+      Readable
+    >;
+    const answer = new Promise<string>((resolve) => {
+      child.on("error", ({ message }) => resolve(message));
+      child.stderr.once("data", (line: Buffer) => resolve(line.toString().trim()));
+      child.stderr.once("close", () => resolve("its shim has ended; check that sh, setsid and dd are installed"));
+    });
+    child.once("exit", () => this.#watches.get(folder)?.look()).unref();
+    child.stdin.on("error", () => undefined);
+    try {
+      const shim = processOf(child.pid ?? 0);
+      const launch: Launch = { ...confinement, mark, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
+      writeFileSync(join(folder, "launch.new"), JSON.stringify(launch));
+      renameSync(join(folder, "launch.new"), join(folder, "launch.json"));
+      child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups, gate));
+      if ((await answer) === uncoveredLine) throw new Uncovered("it waits for the node's lease");
+      if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
+    } finally {
+      child.stdin.destroy();
+      child.stderr.destroy();
+    }
+  }
+
+  async observe(task: Place): Promise<Observation> {
+    const launch = launchOf(task);
+    // An agent that was killed may have left a shim that is about to start the program, or to give up.
+    while (isAlive(launch.shim) && leaderOf(task) === null) await sleep(lookMs.ending);
+    if (leaderOf(task) === null) return { state: "absent" };
+    if (runs(task, launch)) return { state: "running", exited: this.#watch(task, launch), unenforced: launch.unenforced };
+    const watch = this.#watches.get(task.folder);
+    watch?.look();
+    return { state: "exited", exit: await (watch?.exited ?? sweep(task, launch)) };
+  }
+
+  /** Signals the program's process group; with null the caller has asked it to end. A second call can shorten the grace. */
+  async stop(task: Place, signal: NodeJS.Signals | null, graceMs: number): Promise<void> {
+    const killAt = performance.now() + graceMs;
+    const seen = await this.observe(task);
+    if (seen.state !== "running") return;
+    const [{ cgroups }, leader, marker] = [launchOf(task), leaderOf(task), join(task.folder, "stopping")];
+    await writeFile(marker, "").catch(() => undefined);
+    if (signal !== null) signalGroup(leader, signal);
+    for (let pauseMs = lookMs.ending; ; pauseMs = Math.min(100, 2 * pauseMs)) {
+      if ((await Promise.race([seen.exited, sleep(pauseMs, null)])) !== null) return;
+      this.#watches.get(task.folder)?.look();
+      // The shim would also wait for zombies.
+      const isEmpty = cgroups.length > 0 && !isAlive(leader) && cgroups.flatMap(pidsIn).length === 0;
+      if (performance.now() < killAt && !isEmpty) continue;
+      signalGroup(leader, "SIGKILL");
+      cgroups.forEach(killAll);
+      rmSync(marker, { force: true });
+    }
+  }
+
+  /** Kills what still runs, and frees the cgroups and the run folder. Log and exit code stay. */
+  async remove(task: Place): Promise<void> {
+    await this.stop(task, "SIGKILL", 0);
+    launchOf(task).cgroups.forEach(removeCgroup);
+    rmSync(runPath(task), { recursive: true, force: true });
+  }
+
+  /** A short private path in memory, for sockets and secrets. The call makes the folder. */
+  runFolder = makeRunFolder;
+
+  /** The task's cgroups, that of version 2 first, and the pid and start time of its program while that runs. */
+  locate(task: Place): Whereabouts & { readonly pid: number | undefined; readonly start: number } {
+    const [{ cgroups, shim, mark }, leader] = [launchOf(task), leaderOf(task)];
+    return { cgroups, mark, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined, start: leader?.start ?? 0 };
+  }
+
+  runs = (task: Place): boolean => runs(task, launchOf(task));
+
+  #watch(task: Place, launch: Launch): Promise<Exit> {
+    const known = this.#watches.get(task.folder);
+    if (known !== undefined) return known.exited;
+    const [ended, leader] = [Promise.withResolvers<void>(), leaderOf(task)];
+    const look = (): void => {
+      if (isAlive(leader) || runs(task, launch)) return;
+      clearInterval(timer);
+      // The shim does this too, unless it was killed.
+      signalGroup(leader, "SIGKILL");
+      ended.resolve();
+    };
+    // The exit of a shim that this process has started causes a look anyway.
+    const isOwn = processOf(launch.shim?.pid ?? 0)?.parent === process.pid;
+    const timer = setInterval(look, lookMs.running + (isOwn ? lookMs.perWatch * this.#watches.size : 0)).unref();
+    const exited = ended.promise.then(() => sweep(task, launch)).finally(() => this.#watches.delete(task.folder));
+    this.#watches.set(task.folder, { exited, look });
+    return exited;
+  }
+}
+
+/** One of an earlier boot names no process and no cgroup. */
+export function launchOf({ folder }: Place): Launch {
+  const [boot, text] = [bootId(), textIn(join(folder, "launch.json"))];
+  return text.includes(`"boot":"${boot}"`)
+    ? (JSON.parse(text) as Launch)
+    : { boot, shim: null, mark: "", cgroups: [], shimCgroup: "", unenforced: [] };
+}
+
+export const leaderOf = ({ folder }: Place): ProcessId | null => parseProcess(textIn(join(folder, "pid")));
+
+const runs = (task: Place, { shim }: Launch): boolean =>
+  shim !== null && (isAlive(leaderOf(task)) || (isAlive(shim) && !existsSync(join(task.folder, "exit"))));
+
+/** Ends what the program has left behind. A shell gives 128 + N for signal N, and cannot tell that from such an exit code. */
+async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit> {
+  while (cgroups.some((cgroup) => pidsIn(cgroup).length > 0)) {
+    cgroups.forEach(killAll);
+    await sleep(lookMs.ending);
+  }
+  for (let waitedMs = 0; waitedMs < flushMs && isAlive(shim); waitedMs += lookMs.ending) await sleep(lookMs.ending);
+  if (isAlive(shim)) signalGroup(shim, "SIGKILL");
+  const told = Number(/^(\d+)(?: lease)?\n$/.exec(textIn(join(folder, "exit")))?.[1]);
+  const code = told <= 255 ? told : null;
+  const [signal = null] = Object.entries(constants.signals).find(([, number]) => 128 + number === code) ?? [];
+  return { code, signal, oom: code !== 0 && cgroups.some(sawOom) };
+}
+
+/** The shim notes that with the exit code, so it outlasts a boot whenever the code does. */
+export const endedWithoutLease = ({ folder }: Place): boolean => textIn(join(folder, "exit")).includes("lease");
+
+export function makeRunFolder(place: Pick<Place, "folder">): string {
+  const path = runPath(place);
+  mkdirSync(path, { recursive: true, mode: 0o700 });
+  if (isOwnFolder(path)) return path;
+  throw new Error(`${path} belongs to another user; remove it`);
+}
+
+export function isOwnFolder(path: string): boolean {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  return found?.isDirectory() === true && found.uid === process.getuid?.();
+}
+
+export function runPath({ folder }: Pick<Place, "folder">): string {
+  const hasRun = process.getuid?.() === 0 && existsSync("/run") && statfsSync("/run").type === tmpfsMagic;
+  return join(hasRun ? "/run" : "/dev/shm", `aether-${hash("sha256", folder).slice(0, 16)}`);
+}

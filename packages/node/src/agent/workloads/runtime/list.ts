@@ -1,0 +1,48 @@
+/** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
+import { driverOf } from "../../storage/drivers/list.ts";
+import { Launcher } from "./launcher.ts";
+import { ProcessRuntime } from "./process.ts";
+import type { DiskDriver, Runtime, Task } from "./runtime.ts";
+
+type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher) => T | Promise<T>>>;
+
+const runtimes: Makers<Runtime> = {
+  process: (_, launcher) => new ProcessRuntime(launcher),
+  container: async (dataDir, launcher) => new (await import("./container/runtime.ts")).ContainerRuntime(dataDir, launcher),
+  qemu: async (dataDir, launcher) => (await import("./vm/qemu.ts")).qemuRuntime(dataDir, launcher),
+  firecracker: async (dataDir, launcher) => (await import("./vm/firecracker.ts")).firecrackerRuntime(dataDir, launcher),
+};
+
+/** Further needs without an argument. */
+const helpers: Makers<Pick<Runtime, "probe">> = {
+  names: () => ({ probe: () => Promise.resolve(null) }),
+  "volume-settings": () => ({ probe: () => Promise.resolve(null) }),
+  virtiofs: async () => ({ probe: (await import("./vm/virtiofs.ts")).probeVirtiofs }),
+};
+
+export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => template.vm?.engine ?? template.kind;
+
+/** Its methods reject for a name that is not listed. */
+export class Runtimes {
+  readonly launcher: Launcher;
+  readonly #dataDir: string;
+  readonly #made = new Map<unknown, unknown>();
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+    this.launcher = new Launcher(dataDir);
+  }
+
+  of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
+  /** `storage` is a volume's order, or its entry in a template. */
+  driver = (storage: Storage): Promise<DiskDriver> => driverOf(this.#dataDir, storage);
+  probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
+
+  async #get<T>(makers: Makers<T>, name: string): Promise<T> {
+    const make = Object.hasOwn(makers, name) ? makers[name] : undefined;
+    if (make === undefined) throw new Error(`this agent does not know ${name}; upgrade it`);
+    if (!this.#made.has(make)) this.#made.set(make, make(this.#dataDir, this.launcher));
+    return (await this.#made.get(make)) as T;
+  }
+}

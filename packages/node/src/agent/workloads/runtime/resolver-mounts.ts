@@ -1,0 +1,56 @@
+/** Gives a program of the node a resolv.conf of its own, in a mount namespace. */
+import { readlinkSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { basename } from "node:path";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { behindPassage, isConfined } from "./confinement.ts";
+import type { Task, TaskResolver } from "./runtime.ts";
+import { runTool } from "./tool.ts";
+
+/** For a start. The node's file may be missing at this moment: the program then starts with what the node has. */
+export const mountLines = (files: TaskResolver["files"] = {}): readonly string[] =>
+  strictMountLines(files).map((line) => `${line} || :`);
+
+export const strictMountLines = (files: TaskResolver["files"]): readonly string[] =>
+  Object.entries(files).map(([path, source]) => `/bin/mount -n --bind -o ro ${quoted(source)} ${quoted(path)}`);
+
+/** For a command that runs as the agent's user. Its PATH may be the workload's. Without root it takes a user namespace, and keeps its user. */
+export function withResolver({ resolver }: Pick<Task, "resolver">, command: readonly string[]): readonly string[] {
+  const mounts = mountLines(resolver?.files);
+  if (mounts.length === 0) return command;
+  const isRoot = process.getuid?.() === 0;
+  return [
+    "/usr/bin/unshare",
+    "--mount",
+    "--propagation=slave",
+    ...(isRoot ? [] : ["--map-current-user", "--keep-caps"]),
+    "/bin/sh",
+    "-ec",
+    [...mounts, `exec ${isRoot ? "" : "/usr/bin/setpriv --inh-caps=-all --ambient-caps=-all "}"$@"`].join("\n"),
+    "sh",
+    ...command,
+  ];
+}
+
+/** When a file is replaced on the node, as by a DHCP client, Linux drops what other mount namespaces have mounted over it. */
+export async function remount(
+  task: Pick<Task, "resolver" | "account"> & Partial<Pick<Task, "folder">>,
+  pid: number | undefined,
+): Promise<void> {
+  const { resolver, folder = "" } = task;
+  const mounted = pid === undefined ? "" : textIn(`/proc/${pid}/mountinfo`);
+  const lost = Object.entries(resolver?.files ?? {}).filter(([, source]) => !mounted.includes(`/${basename(source)} `));
+  if (mounted === "" || lost.length === 0) return;
+  const namespace = await open(`/proc/${pid}/ns/mnt`);
+  try {
+    const held = `/proc/${process.pid}/fd/${namespace.fd}`;
+    // In a user namespace of its own, the workload may have chosen what /bin/sh is. It cannot come back from there.
+    if (readlinkSync(`/proc/${pid}/ns/user`) !== readlinkSync("/proc/self/ns/user")) return;
+    if (readlinkSync(held) === readlinkSync("/proc/self/ns/mnt")) return;
+    const files = lost.map(([path, source]) => [path, isConfined(task) ? behindPassage({ folder }, source) : source] as const);
+    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", strictMountLines(Object.fromEntries(files)).join("\n")]);
+  } finally {
+    await namespace.close();
+  }
+}

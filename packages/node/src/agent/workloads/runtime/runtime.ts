@@ -1,0 +1,138 @@
+/** What the supervisor asks of a runtime. Runtimes keep their state in the task's folder, so a new agent finds it again. */
+import type { Readable, Writable } from "node:stream";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { Disk, VolumeContent } from "../../storage/drivers/content.ts";
+
+/** A placement on this node. It is JSON, holds no secret, and is stored before `prepare`; a plain command before `start`. */
+export interface Task extends Assignment {
+  readonly id: string;
+  /** Its own. The supervisor makes and deletes it. Too long for the path of a Unix socket. */
+  readonly folder: string;
+  /** The node's IP address, and the port there of each of the template's ports. */
+  readonly host: string;
+  readonly ports: Readonly<Record<string, number>>;
+  /** Verified read-only files, by digest. They stay while the task does. */
+  readonly artifacts: Readonly<Record<string, string>>;
+  /** By name. */
+  readonly volumes: Readonly<Record<string, AttachedDisk>>;
+  /** Of a process that does not run as the agent's user. */
+  readonly account?: Account;
+  /** Of QEMU for a tenant, at its latest start: the group by which the node filters its connections. */
+  readonly engineGid?: number;
+  /** Of a process of root: its children can reach its working folder as other users too. */
+  readonly isOpen?: true;
+  /** Of its latest start. Absent: it has the node's own resolvers. */
+  readonly resolver?: TaskResolver;
+  /** Of the services that it uses, at its latest start. */
+  readonly serviceVariables?: Readonly<Record<string, string>>;
+  /** Their lasting addresses. The first port is the service's own. */
+  readonly serviceAddresses?: Readonly<Record<string, ServiceAddress>>;
+  /** For its /etc/hosts: the address of each short name. */
+  readonly hosts?: Readonly<Record<string, string>>;
+}
+
+export interface ServiceAddress {
+  readonly host: string;
+  readonly ports: readonly { readonly name: string; readonly port: number }[];
+}
+
+export interface TaskResolver {
+  /** "IP:PORT". */
+  readonly address: string;
+  /** For its resolv.conf. Empty when the port is not 53. */
+  readonly nameservers: readonly string[];
+  /** For each file in /etc, the file to mount over it. */
+  readonly files: Readonly<Record<string, string>>;
+}
+
+export interface Account {
+  /** Null: a number that the node's user database does not have. */
+  readonly name: string | null;
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export type { Disk };
+
+export interface AttachedDisk extends Disk {
+  /** True: the runtime leaves its owner alone. False: it gives it to the instance's user. Absent: it looks, and decides. */
+  readonly isOwned?: boolean;
+}
+
+/** The template's texts with secrets filled in. They go into no command line, log or error, and onto no disk. */
+export interface Inputs {
+  /** With PORT and the AETHER_ variables. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** `source` is where the supervisor has written it: in memory, if it holds a secret. */
+  readonly files: readonly { readonly path: string; readonly source: string; readonly mode: number }[];
+  readonly userData: string | undefined;
+}
+
+export type Observation =
+  | { readonly state: "absent" }
+  | { readonly state: "exited"; readonly exit: Exit }
+  | {
+      readonly state: "running";
+      /** Resolves when nothing of it runs any more. */
+      readonly exited: Promise<Exit>;
+      readonly unenforced: PlacementReport["unenforced"];
+    };
+
+/** Each step can be repeated after a crash in its middle. A step that fails throws an Error that names cause and remedy. */
+export interface Runtime {
+  /** Why this node cannot run such tasks, or null. It may be slow: the supervisor remembers the answer for a while. */
+  probe(): Promise<string | null>;
+  /** Before the first start: loads images, clones disks. */
+  prepare(task: Task, signal: AbortSignal): Promise<void>;
+  /** Also after an exit. What it starts outlives the agent. */
+  start(task: Task, inputs: Inputs): Promise<void>;
+  /** `absent`: it was never started. */
+  observe(task: Task): Promise<Observation>;
+  /** Asks it to end, kills it after the grace, and resolves when nothing of it runs. */
+  stop(task: Task, graceMs: number): Promise<void>;
+  /** Signals the main process alone, if it runs. A machine has none. */
+  signal?(task: Task, signal: NodeJS.Signals): void;
+  /** Of a task with `init`: false once its command runs. A machine cannot tell. */
+  isInInit?(task: Task): boolean;
+  /** Frees all but its log and volumes. */
+  remove(task: Task): Promise<void>;
+  /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */
+  exec(task: Task, inputs: Inputs, request: ExecRequest): Promise<Execution>;
+}
+
+export interface TerminalSize {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+export interface ExecRequest {
+  /** Empty: a shell. */
+  readonly command: readonly string[];
+  readonly terminal?: TerminalSize & { readonly name: string };
+}
+
+/** Without a terminal the streams pass any bytes unchanged. With one, all output is on `stdout`. */
+export interface Execution {
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  readonly stderr: Readable;
+  /** Its exit code; 128 + N after signal N. */
+  readonly exited: Promise<number>;
+  resize(size: TerminalSize): void;
+  kill(): void;
+}
+
+/** Where volumes are kept. Each step can be repeated. */
+export interface DiskDriver extends VolumeContent {
+  /** Why this node cannot keep such volumes, or null. */
+  probe(): Promise<string | null>;
+  /** Where its epoch mark goes, if not into the agent's data folder: the path of the volume's folder. */
+  placeOf?(id: string): Promise<string>;
+  has(id: string): Promise<boolean>;
+  /** Makes the volume if it is not there. A machine prefers a device; in a folder it keeps an image file. */
+  attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk>;
+  /** A volume that is there, beside its writer. It changes nothing. */
+  attachReader(id: string): Promise<Disk>;
+  delete(id: string): Promise<void>;
+}

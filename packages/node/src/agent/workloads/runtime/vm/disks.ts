@@ -1,0 +1,161 @@
+/** A machine's root disk and volumes. A volume that holds data only grows. Child processes touch it: it may be on a file server. */
+import { stat, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { isFile, move } from "../../../storage/drivers/folder-content.ts";
+import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../../../storage/drivers/qcow2.ts";
+import type { Task } from "../runtime.ts";
+import { runTool, tolerate } from "../tool.ts";
+import { artifactPath, MiB } from "./hardware.ts";
+
+export interface DiskFile {
+  readonly file: string;
+  readonly format: "raw" | "qcow2";
+}
+type Image = DiskFile & { readonly sizeBytes: number };
+
+/** LVM zeroes this much of a new volume. */
+const headBytes = 4096;
+const otherFormats = {
+  gzip: "1f8b08",
+  xz: "fd377a585a",
+  zstd: "28b52ffd",
+  zip: "504b0304",
+  VMDK: "4b444d56",
+  VHDX: "7668647866696c65",
+};
+
+const volumesOf = ({ template, volumes }: Task) =>
+  template.volumes.map((volume) => {
+    const disk = volumes[volume.name];
+    if (disk === undefined) throw new Error(`the volume ${volume.name} is not attached`);
+    return {
+      ...volume,
+      isDevice: disk.type === "device",
+      file: disk.type === "device" ? disk.path : volume.driver === "qcow2" ? imageIn(disk.path) : join(disk.path, "disk.raw"),
+      format: volume.driver === "qcow2" ? ("qcow2" as const) : ("raw" as const),
+    };
+  });
+const rootVolume = (task: Task) => volumesOf(task).find(({ path }) => path === "/");
+export const dataDisks = (task: Task) => volumesOf(task).filter(({ path }) => path !== "/");
+export const scratchDisk = (task: Task): string => join(task.folder, "root.disk");
+
+/** Only QEMU reads qcow2. A volume is a full copy, because it outlives the image. */
+export function rootDisk(task: Task): DiskFile | null {
+  if (task.template.image === undefined) return null;
+  const volume = rootVolume(task);
+  if (volume !== undefined) return { file: volume.file, format: volume.format };
+  return { file: scratchDisk(task), format: task.template.vm?.engine === "firecracker" ? "raw" : "qcow2" };
+}
+
+export async function prepareDisks(task: Task, signal: AbortSignal): Promise<void> {
+  await prepareRoot(task, signal);
+  for (const disk of dataDisks(task)) if (await isBlank(disk)) await format(disk, signal);
+  for (const disk of volumesOf(task)) if (!disk.isDevice) await grow(disk, disk.sizeBytes);
+}
+
+/** Tells the driver of qcow2 volumes where to ask for a snapshot. The devices are those of the command line. */
+export async function noteMonitor(task: Task, runFolder: string): Promise<void> {
+  const disks = [[rootVolume(task), "root"] as const, ...dataDisks(task).map((disk, at) => [disk, `volume${at}`] as const)];
+  for (const [disk, device] of disks)
+    if (disk?.format === "qcow2")
+      await writeFile(monitorNoteIn(dirname(disk.file)), JSON.stringify({ runFolder, device } satisfies MonitorNote));
+}
+
+async function format(disk: ReturnType<typeof volumesOf>[number], signal: AbortSignal): Promise<void> {
+  const [raw, unlimited] = [disk.format === "raw" ? disk.file : `${disk.file}.raw`, { signal, timeout: 0 }];
+  if (!disk.isDevice)
+    await runTool("install", ["-m", "600", "/dev/null", raw]).then(() => grow({ file: raw, format: "raw" }, disk.sizeBytes));
+  await runTool("mke2fs", ["-q", "-F", "-t", "ext4", raw], unlimited);
+  if (disk.format === "raw") return;
+  await runTool("qemu-img", ["convert", "-t", "writeback", "-f", "raw", "-O", "qcow2", raw, `${disk.file}.new`], unlimited);
+  await runTool("rm", ["--", raw]);
+  await move(`${disk.file}.new`, disk.file);
+}
+
+async function grow({ file, format: type }: DiskFile, bytes: number): Promise<void> {
+  await (type === "qcow2" ? growImage(file, bytes) : runTool("truncate", ["--size", `>${bytes}`, "--", file]));
+}
+
+async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
+  const { image: named, resources } = task.template;
+  const [root, volume] = [rootDisk(task), rootVolume(task)];
+  if (named === undefined || root === null) {
+    if (volume !== undefined) throw new Error(`the volume ${volume.name} at "/" needs an image to copy: name one`);
+    return;
+  }
+  if (!("digest" in named)) throw new Error("a machine cannot boot from a registry: name a raw or qcow2 file as its image");
+  if (volume?.isDevice === true ? !(await isBlank(root)) : await isFile(root.file)) return;
+  const image = await inspectImage(artifactPath(task, named), named.name);
+  if (volume !== undefined && image.sizeBytes > volume.sizeBytes)
+    throw new Error(
+      `${named.name} does not fit the volume ${volume.name}: give it ${Math.ceil(image.sizeBytes / MiB)} MiB or more`,
+    );
+  const sizeBytes = Math.ceil(Math.max(image.sizeBytes, volume?.sizeBytes ?? resources.diskBytes) / MiB) * MiB;
+  const draft = `${volume?.isDevice === true ? scratchDisk(task) : root.file}.new`;
+  try {
+    if (volume !== undefined || root.format === "raw")
+      await runTool("qemu-img", ["convert", "-t", "writeback", "-f", image.format, "-O", root.format, image.file, draft], {
+        signal,
+        timeout: 0,
+      });
+    else
+      await runTool("qemu-img", ["create", "-f", "qcow2", "-F", image.format, "-b", image.file, draft, `${sizeBytes}`], {
+        signal,
+        timeout: 0,
+      });
+    if (volume?.isDevice === true) return await copyToDevice(draft, root.file, signal);
+    await grow({ ...root, file: draft }, sizeBytes);
+    await move(draft, root.file);
+  } finally {
+    await runTool("rm", ["-f", "--", draft]);
+  }
+}
+
+/** The head comes last, so that an interrupted copy leaves the device blank. */
+async function copyToDevice(file: string, device: string, signal: AbortSignal): Promise<void> {
+  const files = [`if=${file}`, `of=${device}`, "conv=notrunc,fsync"];
+  await runTool("dd", [...files, "bs=1M", "iflag=skip_bytes", "oflag=seek_bytes", `skip=${headBytes}`, `seek=${headBytes}`], {
+    signal,
+    timeout: 0,
+  });
+  await runTool("dd", [...files, `bs=${headBytes}`, "count=1"], { signal, timeout: 0 });
+}
+
+/** A qcow2 header can name any file of the node, so QEMU opens none that is unchecked. Offsets: QEMU's docs/interop/qcow2. */
+async function inspectImage(file: string, name: string): Promise<Image> {
+  const head = await headOf(file);
+  const [other] = Object.entries(otherFormats).find(([, magic]) => head.toString("hex", 0, 8).startsWith(magic)) ?? [];
+  if (other !== undefined) throw new Error(`${name} has the format ${other}: unpack or convert it to raw or qcow2`);
+  if (head.toString("latin1", 0, 4) !== "QFI\xfb") return { file, format: "raw", sizeBytes: (await stat(file)).size };
+  const hasDataFile = head.readUInt32BE(4) >= 3 && (head.readBigUInt64BE(72) & 4n) !== 0n;
+  if (hasDataFile || head.readBigUInt64BE(8) !== 0n)
+    throw new Error(
+      `${name} names a ${hasDataFile ? "data" : "backing"} file: make one file of both with qemu-img convert -O qcow2`,
+    );
+  return { file, format: "qcow2", sizeBytes: Number(head.readBigUInt64BE(24)) };
+}
+
+/** The UUID in an ext4 superblock. */
+export const fileSystemId = async (disk: DiskFile): Promise<string> =>
+  (await contentHeadOf(disk)).toString("hex", 0x468, 0x478).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+
+/** A qcow2 image gets its name when it is complete. */
+const isBlank = async ({ file, format: type }: DiskFile): Promise<boolean> =>
+  type === "qcow2" ? !(await isFile(file)) : (await headOf(file)).every((byte) => byte === 0);
+
+/** As the machine sees it. */
+async function contentHeadOf({ file, format: type }: DiskFile): Promise<Buffer> {
+  if (type === "raw") return headOf(file);
+  await runTool("qemu-img", ["dd", "-U", "-f", "qcow2", `bs=${headBytes}`, "count=1", `if=${file}`, `of=${file}.head`]);
+  const head = await headOf(`${file}.head`);
+  await runTool("rm", ["--", `${file}.head`]);
+  return head;
+}
+
+/** Zeros where the file is missing or shorter. */
+async function headOf(file: string): Promise<Buffer> {
+  const hex = await runTool("od", ["-An", "-v", "-tx1", `-N${headBytes}`, "--", file]).catch(
+    tolerate(/No such file or directory$/),
+  );
+  return Buffer.concat([Buffer.from((hex ?? "").replaceAll(/\s/g, ""), "hex")], headBytes);
+}

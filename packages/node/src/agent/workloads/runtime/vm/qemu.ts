@@ -1,0 +1,93 @@
+import { join } from "node:path";
+import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import type { Launcher } from "../launcher.ts";
+import { withResolver } from "../resolver-mounts.ts";
+import type { Task } from "../runtime.ts";
+import { obstacleOf, runTool } from "../tool.ts";
+import { Channel } from "./channel.ts";
+import { noteMonitor } from "./disks.ts";
+import { portForwards } from "./hardware.ts";
+import { kvmWorks } from "./kvm.ts";
+import { MachineRuntime, type Engine, type Plan } from "./machine-runtime.ts";
+import { relayCommands } from "./port-relay.ts";
+import { qemu, qemuCommand, relayedAddress, shellPorts } from "./qemu-command.ts";
+import { askGuestAgent, askMonitor } from "./qmp.ts";
+import { virtiofsCommands } from "./virtiofs.ts";
+
+/** Of a relayed machine. Each takes memory of the engine's allowance. */
+const connectionsMax = 4_096;
+
+/** Puts a shell on the port named $0. */
+const attachScript = `cd /sys/class/virtio-ports
+for port in *; do read -r name <$port/name && [ "$name" = $0 ] && break; done
+exec setsid sh <>/dev/$port >&0`;
+
+export const qemuRuntime = (dataDir: string, launcher: Launcher): MachineRuntime =>
+  new MachineRuntime(launcher, new Qemu(dataDir));
+
+export class Qemu implements Engine {
+  readonly #dataDir: string;
+  /** By run folder: the shell that is opened last. */
+  readonly #queues = new Map<string, Promise<unknown>>();
+  #hasKvm: Promise<boolean> | undefined;
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+  }
+
+  probe = (): Promise<string | null> => obstacleOf(runTool(qemu, ["-action", "panic=exit-failure", "--version"]));
+  ping = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "query-status", signal);
+  askToStop = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "system_powerdown", signal);
+
+  async plan(task: Task, runFolder: string, tap: string | null): Promise<Plan> {
+    await noteMonitor(task, runFolder);
+    const hasKvm = await (this.#hasKvm ??= kvmWorks(this.#dataDir).finally(() => (this.#hasKvm = undefined)));
+    const cpuKilohertz = 1000 * Number(/^cpu MHz\s*: (\d+)/m.exec(textIn("/proc/cpuinfo"))?.[1] ?? 2400);
+    const network = process.env["AETHER_VM_NETWORK"];
+    const host = { hasKvm, cpuKilohertz, tap, isIsolated: network === "isolated", isRelayed: network === "relayed" };
+    const [loopback, forwards] = [relayedAddress(task, host), portForwards(task).filter(({ protocol }) => protocol === "tcp")];
+    const inGroup = task.engineGid === undefined ? [] : ["setpriv", `--regid=${task.engineGid}`, "--keep-groups"];
+    return {
+      before: [
+        ...(hasKvm ? [] : ["echo aether: this node has no working KVM, so the machine is emulated"]),
+        ...virtiofsCommands(task),
+        ...(loopback === null ? [] : relayCommands({ host: task.host, forwards, target: { loopback }, connectionsMax })),
+      ],
+      // The user network passes the guest's queries to the first nameserver in resolv.conf.
+      command: withResolver(task, [...inGroup, ...qemuCommand(task, host)]),
+      guest: { atBoot: [], powerOff: "poweroff" },
+    };
+  }
+
+  /** One at a time for each machine. */
+  openShell(runFolder: string, signal: AbortSignal): Promise<Channel> {
+    const opened = (this.#queues.get(runFolder) ?? Promise.resolve()).then(() => attachShell(runFolder, signal));
+    const done: Promise<unknown> = obstacleOf(opened).then(
+      () => this.#queues.get(runFolder) === done && this.#queues.delete(runFolder),
+    );
+    this.#queues.set(runFolder, done);
+    return opened;
+  }
+}
+
+interface CharacterDevice {
+  readonly label: string;
+  readonly filename: string;
+  readonly "frontend-open": boolean;
+}
+
+/** A port is free when both of its ends are closed. QEMU knows that, also of an earlier agent's sessions. */
+async function attachShell(runFolder: string, signal: AbortSignal): Promise<Channel> {
+  const devices = (await askMonitor(runFolder, "query-chardev", signal)) as readonly CharacterDevice[];
+  const closed = devices.filter((device) => !device["frontend-open"]);
+  if (closed.some(({ label }) => label === "qga"))
+    throw new Error("the guest agent is not running: wait for the machine to boot, or install qemu-guest-agent in its image");
+  const port = closed.find(({ label, filename }) => shellPorts.includes(label) && filename.startsWith("disconnected:"))?.label;
+  if (port === undefined)
+    throw new Error(`a machine runs at most ${shellPorts.length / 2} commands at a time: wait for one to end`);
+  // QEMU leaves a port throttled if a failed write told it that the last client had gone. Only the next close resets that.
+  (await Channel.open(join(runFolder, port), signal)).socket.destroy();
+  const channel = await Channel.open(join(runFolder, port), signal);
+  await askGuestAgent(runFolder, "guest-exec", { path: "/bin/sh", arg: ["-c", attachScript, port] }, signal);
+  return channel;
+}

@@ -1,0 +1,91 @@
+/** What the supervisor keeps, and what it needs of its machine. The process and the simulator differ only in these. */
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
+import type { AgentPorts } from "../../ports.ts";
+import type { Inputs, Runtime, Task } from "../runtime/runtime.ts";
+
+/** Why the supervisor ends a run. `interrupted`: the node cannot keep it, through no fault of the workload. */
+export interface StopCause {
+  readonly why: "ordered" | "rerun" | "interrupted" | "unhealthy" | "evicted";
+  readonly message: string;
+}
+
+export interface TaskRecord {
+  readonly id: string;
+  /** Null while it holds nothing of the node but its log. */
+  readonly task: Task | null;
+  /** `launching` is stored before each start. `idle`: it is prepared, and its last exit has been judged. */
+  readonly stage: "new" | "idle" | "launching" | "launched";
+  readonly report: PlacementReport;
+  readonly cause: StopCause | null;
+  readonly restartsInRow: number;
+  /** The boot whose clock these times are of: of the next or the latest start, and since when that run has been ready. */
+  readonly boot: string;
+  readonly startAt: number;
+  readonly readyAt: number | null;
+  /** When the run of a job with a timeout fails, on the same clock. Restarts do not move it. */
+  readonly endsAt?: number | null;
+  /** The `secretsChanged.at` that it has carried out. */
+  readonly secretsAt?: number;
+  /** Its files may have been rewritten, and it may not have had the signal. */
+  readonly owesSignal?: boolean;
+}
+
+/** A task's newest secrets cannot be had. `hasCopy`: a start need not wait; it takes the values that it had last, or fails for one that is gone. */
+export interface SecretOutage {
+  readonly why: string;
+  readonly hasCopy: boolean;
+}
+
+/** What an earlier process has left. `leaseUntil` is 0 after a boot. It keeps singletons running, and starts none. */
+export interface StoredWork {
+  readonly records: readonly TaskRecord[];
+  readonly leaseUntil: number;
+}
+
+export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
+  /** The data folder was made on another machine, which may still run. */
+  readonly isOtherMachine?: boolean;
+  /** Calls for one task never overlap. */
+  readonly store: {
+    /** Resolves when it is durable. */
+    save(record: TaskRecord): Promise<void>;
+    delete(id: string): Promise<void>;
+    /** It has to outlast the process, not the boot. */
+    saveLease(until: number): void;
+  };
+  /** What tasks get of the node. */
+  readonly resources: {
+    /** Folder, artifacts, volumes, address and ports. */
+    acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task>;
+    /** A service that the task uses, while its start should wait for a healthy instance of that. */
+    awaitedService?(task: Task): string | undefined;
+    /** Resolves when other services have let go of the task, or `isOver`. */
+    drain?(task: Task, isOver: () => boolean): Promise<void>;
+    /** Before each start: the address may have changed, a port may be taken, and a boot unmounts volumes. */
+    renew(task: Task): Promise<Task>;
+    /** Reads secrets, and writes the template's files. */
+    inputsOf(task: Task): Promise<Inputs>;
+    /** Frees all but record, log and volumes. The ports of `task` are held back for a while. */
+    release(id: string, task?: Task): Promise<void>;
+    deleteVolume(id: string, order: VolumeOrder): Promise<void>;
+  };
+  readonly secrets?: {
+    /** Gets the values that members give, for the calls that follow. A secret that does not exist fails those. */
+    fetchSecrets(task: Task): Promise<SecretOutage | null>;
+    /** What brings a running task's files up to date. Null: they are. */
+    rewriteOf(task: Task): Promise<(() => Promise<void>) | null>;
+  };
+  /** Knows, without the record, which runs were ended for lack of a lease. A start resets that. */
+  readonly deadman?: {
+    markEnded(task: Task): void;
+    hasEnded(task: Task): boolean;
+  };
+  readonly runtimeOf: (task: Task) => Promise<Runtime>;
+  /** One check: it rejects with the reason. `signal` ends it. */
+  readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;
+  /** `observe` would give something new. */
+  readonly onChange: () => void;
+}

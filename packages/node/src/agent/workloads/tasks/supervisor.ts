@@ -1,0 +1,196 @@
+/** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads.md. It does no I/O of its own. */
+import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
+import { needsLease } from "@aether/core/internal/workloads/spec/lease";
+import type { Orders, Work } from "../../ports.ts";
+import type { Task } from "../runtime/runtime.ts";
+import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
+import { isLaunched, newRecord, reasonOf } from "./record.ts";
+import { Slots } from "./slots.ts";
+import { retryMs, TaskRunner, type Supervision, type Wanted } from "./task-runner.ts";
+import { placementsOf, volumeIdsOf, volumesOf } from "./view.ts";
+
+export const preparationsMax = 4;
+const startsMax = 8;
+
+/** No lease and no view proves that such a singleton has ended on a machine that is cut off. */
+const outlastsLease = (template: Assignment["template"]): boolean => template.singleton && !needsLease(template);
+
+export class Supervisor implements Work {
+  readonly #p: WorkPorts;
+  readonly #runners = new Map<string, TaskRunner>();
+  /** By volume: the index of the order that was carried out. */
+  readonly #deletions = new Map<string, number | "under-way">();
+  #orders: Orders | null = null;
+  #placements: ReadonlyMap<string, PlacementView> = new Map();
+  #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
+  /** They run, although a fence has ended their placements and so given their room away. */
+  #fenced: readonly TaskRunner[] = [];
+  #leaseUntil: number;
+  /** Without the stored lease: the node may have been fenced since that was given. */
+  #ownLeaseUntil = 0;
+  #cancelLeaseTimer: (() => void) | undefined;
+  #isClosed = false;
+
+  readonly #supervision: Supervision = {
+    preparations: new Slots(preparationsMax),
+    starts: new Slots(startsMax),
+    wanted: (id) => this.#wanted(id),
+    leaseUntil: () => this.#leaseUntil,
+    startsUntil: (id) => this.startsUntil(id),
+    isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
+    copyDoubt: (assignment) => this.#copyDoubt(assignment),
+    onReleased: () => this.#wakeWaiting(),
+    onDeleted: (id) => this.#runners.delete(id),
+  };
+
+  /** It does nothing until the first orders. */
+  constructor(ports: WorkPorts, { records, leaseUntil }: StoredWork) {
+    this.#p = ports;
+    this.#leaseUntil = leaseUntil;
+    for (const record of records) this.#runners.set(record.id, new TaskRunner(ports, this.#supervision, record));
+  }
+
+  /** Those that hold something of the node. */
+  get tasks(): readonly Task[] {
+    return [...this.#runners.values()].flatMap(({ record }) => record.task ?? []);
+  }
+
+  recordOf(id: string): TaskRecord | undefined {
+    return this.#runners.get(id)?.record;
+  }
+
+  /** Until when a run of this singleton may begin. */
+  startsUntil(id: string): number {
+    return typeof this.#wanted(id) === "string" ? 0 : this.#ownLeaseUntil;
+  }
+
+  obey(orders: Orders): void {
+    if (this.#isClosed) return;
+    if (orders.view !== this.#orders?.view)
+      [this.#placements, this.#volumes] = [placementsOf(orders.view), volumesOf(orders.view)];
+    this.#orders = orders;
+    for (const [id, placement] of this.#placements) {
+      if (placement.wanted === "ended" || this.#runners.has(id)) continue;
+      const health = hasCheck(placement.template) ? "unknown" : "unchecked";
+      this.#runners.set(id, new TaskRunner(this.#p, this.#supervision, newRecord(id, { run: placement.run, health })));
+    }
+    this.#fenced = [...this.#runners.values()].filter(
+      ({ record }) => isLaunched(record) && this.#placements.get(record.id)?.wanted === "ended",
+    );
+    this.#takeLease(orders.leaseUntil);
+    this.#wakeAll();
+    this.#deleteVolumes();
+  }
+
+  observe(): ReturnType<Work["observe"]> {
+    const running: string[] = [];
+    const states: Record<string, unknown> = {};
+    for (const [id, { record, report }] of this.#runners) {
+      if (!isFinal(record.report.phase)) running.push(`placement/${id}`);
+      if (report !== null && (this.#placements.get(id)?.wanted ?? "ended") !== "ended") states[`placement/${id}`] = report;
+    }
+    for (const [id, { wanted, index }] of this.#volumes)
+      if (wanted === "deleted" && this.#deletions.get(id) === index) states[`volume/${id}`] = { deleted: index };
+    return { running, states };
+  }
+
+  /** Stops a running task, which has then failed. */
+  evict(id: string, message: string): void {
+    this.#runners.get(id)?.evict(message);
+  }
+
+  /** The workloads go on. Resolves after the steps under way. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelLeaseTimer?.();
+    await Promise.all([...this.#runners.values()].map((runner) => runner.close()));
+  }
+
+  #wanted(id: string): Wanted {
+    const task = this.recordOf(id)?.task;
+    const order = this.#placements.get(id);
+    // A copy cannot say that it has stopped: the cluster would start it elsewhere.
+    if (order?.wanted === "stopped" && this.#mayRunOnOriginal(order)) return "as-is";
+    // No member may be in reach to settle the view, or to replace a damaged one.
+    if (this.#orders?.settled === false && task?.template.stay === true) return task;
+    if (this.#orders?.settled !== true) return "as-is";
+    const { carries, view } = this.#orders;
+    const placement = this.#placements.get(id);
+    if (placement === undefined) return carries && view.refused.includes(`placement/${id}`) ? "as-is" : "deleted";
+    return carries && placement.wanted === "running" ? placement : "stopped";
+  }
+
+  /** A copy of a disk looks like a reboot until the original speaks up. Services start meanwhile, or no node could reboot without members. */
+  #copyDoubt(assignment: Assignment): string | undefined {
+    const { type, template } = assignment;
+    if (this.#mayRunOnOriginal(assignment))
+      return "the node's disk comes from another machine, which may still run it; see: aether agent status";
+    const copy = this.#orders?.copy;
+    if (copy === "seen") return "two machines run as this node";
+    return copy === "possible" && type === "job" && template.stay !== true
+      ? "it waits until the node's earlier boot is over"
+      : undefined;
+  }
+
+  #mayRunOnOriginal({ template }: Assignment): boolean {
+    return this.#p.isOtherMachine === true && outlastsLease(template);
+  }
+
+  #takeLease(until: number): void {
+    const { clock, store } = this.#p;
+    this.#leaseUntil = Math.max(this.#leaseUntil, until);
+    this.#ownLeaseUntil = Math.max(this.#ownLeaseUntil, until);
+    this.#cancelLeaseTimer?.();
+    const hasSingleton = [...this.#placements.values(), ...this.tasks].some(
+      (one) => "template" in one && needsLease(one.template),
+    );
+    if (!hasSingleton || this.#leaseUntil <= clock.now()) return;
+    store.saveLease(this.#leaseUntil);
+    this.#cancelLeaseTimer = clock.after(Math.ceil(this.#leaseUntil - clock.now()), () => this.#wakeAll());
+  }
+
+  #isBlocked(id: string, assignment: Assignment): boolean {
+    const { workload, slot, template } = assignment;
+    if (this.recordOf(id)?.report.phase === "starting" && this.#fenced.some(({ record }) => isLaunched(record))) return true;
+    if (!template.singleton && template.volumes.length === 0) return false;
+    const isEarlier = (task: Task): boolean =>
+      task.id !== id && task.workload === workload && task.slot === slot && typeof this.#wanted(task.id) === "string";
+    return this.tasks.some(isEarlier) || volumeIdsOf(assignment).some((volume) => this.#deletions.get(volume) === "under-way");
+  }
+
+  #deleteVolumes(): void {
+    if (this.#orders?.settled !== true || this.#isClosed) return;
+    for (const [id, done] of this.#deletions) if (done !== "under-way" && !this.#volumes.has(id)) this.#deletions.delete(id);
+    for (const [id, order] of this.#volumes) {
+      const done = this.#deletions.get(id);
+      if (order.wanted !== "deleted" || done === "under-way" || done === order.index) continue;
+      if (!this.tasks.some((task) => volumeIdsOf(task).includes(id))) void this.#deleteVolume(id, order);
+    }
+  }
+
+  async #deleteVolume(id: string, order: VolumeOrder): Promise<void> {
+    this.#deletions.set(id, "under-way");
+    try {
+      await this.#p.resources.deleteVolume(id, order);
+      this.#deletions.set(id, order.index);
+      this.#p.onChange();
+    } catch (error) {
+      this.#p.log.warn("volume-not-deleted", { volume: id, why: reasonOf(error) });
+      await new Promise<void>((resume) => this.#p.clock.after(retryMs, resume));
+      this.#deletions.delete(id);
+    }
+    this.#wakeWaiting();
+  }
+
+  #wakeAll(): void {
+    for (const runner of this.#runners.values()) runner.wake();
+  }
+
+  #wakeWaiting(): void {
+    this.#deleteVolumes();
+    for (const runner of this.#runners.values()) if (runner.record.report.phase === "starting") runner.wake();
+  }
+}

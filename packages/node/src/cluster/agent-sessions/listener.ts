@@ -1,0 +1,182 @@
+/** A member's port for agents. Unlike the API's, it lets in a box without a certificate, or with an outdated one: the hub limits what they can do. */
+import { once } from "node:events";
+import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer, type Socket } from "node:net";
+import { createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { sessionAlpn, sessionPath, standbyPath } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFrameBytesMax, memberFrameBytesMax, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
+import { agentSecretsPath } from "@aether/core/internal/workloads/secret/names";
+import { installPath } from "@aether/core/internal/metal/install-protocol/calls";
+import { loginPath } from "@aether/core/internal/identity/login/protocol";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import { WebSocketServer, type WebSocket } from "ws";
+import { caPin, casIn } from "../../base/pki/ca-bundle.ts";
+import { isRefusal, readIdentity, type RefusalReason } from "../../base/pki/certificate-identity.ts";
+import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
+import { agentKeyOf } from "./authority.ts";
+import { HandshakeQueue } from "./handshake-queue.ts";
+import type { Hub } from "./hub.ts";
+import type { AgentCertificate, SessionPorts } from "./ports.ts";
+import type { Standbys } from "./standbys.ts";
+import type { Tickets } from "./tickets.ts";
+
+export type ServeArtifact = (agent: AgentCertificate, request: IncomingMessage, response: ServerResponse) => void;
+
+export type ServeSecrets = (agent: AgentCertificate, websocket: WebSocket) => void;
+
+export interface ListenerOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Each connection gets the certificate that it holds then. */
+  readonly tls: TlsMaterial;
+  readonly hub: Pick<Hub, "accept">;
+  readonly tickets?: Tickets;
+  readonly standbys?: Pick<Standbys, "accept">;
+  readonly connectionsMax: number;
+  readonly onFull: () => void;
+  readonly serveArtifact?: ServeArtifact;
+  readonly serveSecrets?: ServeSecrets | undefined;
+  /** For people without a certificate. It must limit the time of the connection itself. */
+  readonly serveLogin?: ((request: IncomingMessage, response: ServerResponse) => Promise<void>) | undefined;
+  /** For installers, which have no certificate either. It too limits the time, and may keep the connection. */
+  readonly serveInstall?: ListenerOptions["serveLogin"];
+  readonly onRefused: SessionPorts["onRefused"];
+}
+
+/**
+ * Short, because a busy event loop accepts slowly: from a long backlog it would take only connections whose agents have given up.
+ * Beyond it the kernel drops the SYN, and the agent's kernel sends it again.
+ */
+const backlog = 128;
+const upgradeMs = 5_000;
+const lastWordMs = 2_000;
+
+/** Resolves with what closes it. Rejects when the address cannot be had. */
+export async function listenForAgents(o: ListenerOptions): Promise<() => void> {
+  const secure = createTlsServer(
+    { ...serverTls(o.tls), rejectUnauthorized: false, ALPNProtocols: [sessionAlpn] },
+    makeUpgrader(o),
+  );
+  secure.on("tlsClientError", (_error, socket) => socket.destroy());
+  const hasChanged = watchMaterial(o.tls);
+  const queue = new HandshakeQueue<Socket>(systemClock, (raw) => {
+    if (hasChanged()) secure.setSecureContext(serverTls(o.tls));
+    if (!raw.destroyed) secure.emit("connection", raw);
+  });
+  const sockets = new Set<Socket>();
+  const server = createServer({ pauseOnConnect: true, noDelay: true }, (raw) => {
+    sockets.add(raw);
+    raw.on("error", () => raw.destroy()).once("close", () => sockets.delete(raw));
+    queue.add(raw);
+  });
+  server.maxConnections = o.connectionsMax;
+  await once(server.listen({ host: o.host, port: o.port, backlog }), "listening");
+  server.on("drop", o.onFull).on("error", o.onFull);
+  return () => {
+    server.close();
+    for (const raw of sockets) raw.destroy();
+  };
+}
+
+/** From a TLS connection to a websocket at the hub. */
+function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
+  const hasChanged = watchMaterial(o.tls);
+  let cas = casOf(o.tls);
+  const websockets = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    perMessageDeflate: false,
+    maxPayload: agentFrameBytesMax,
+  });
+  const awaited = new WeakMap<object, (websocket: WebSocket) => void>();
+  const known = new WeakMap<object, { readonly certificate: AgentCertificate; readonly timer: NodeJS.Timeout }>();
+  const strangers = new WeakMap<object, NodeJS.Timeout>();
+  const http = createHttpServer({ maxHeaderSize: 4_096 }, (request, response) => {
+    const agent = request.method === "GET" && request.url?.startsWith(agentArtifactsPath) ? known.get(request.socket) : undefined;
+    known.delete(request.socket);
+    if (o.serveInstall !== undefined && request.url?.startsWith(installPath) === true && strangers.has(request.socket)) {
+      clearTimeout(strangers.get(request.socket));
+      awaited.delete(request.socket);
+      return void o.serveInstall(request, response);
+    }
+    response.setHeader("connection", "close");
+    if (o.serveLogin !== undefined && request.url?.startsWith(loginPath) === true && strangers.has(request.socket)) {
+      clearTimeout(strangers.get(request.socket));
+      strangers.delete(request.socket);
+      return void o.serveLogin(request, response);
+    }
+    if (agent === undefined || o.serveArtifact === undefined)
+      return void response.writeHead(426).end("This port is for agents.\n");
+    clearTimeout(agent.timer);
+    o.serveArtifact(agent.certificate, request, response);
+  });
+  http.on("upgrade", (request, socket, head) => {
+    const accept = awaited.get(socket);
+    awaited.delete(socket);
+    const agent = known.get(socket);
+    const takeStream = o.tickets?.redeem(request.url ?? "", agent?.certificate ?? null);
+    if (takeStream !== undefined) {
+      clearTimeout(agent?.timer);
+      websockets.handleUpgrade(request, socket, head, takeStream);
+    } else if (request.url === agentSecretsPath && agent !== undefined && o.serveSecrets !== undefined) {
+      clearTimeout(agent.timer);
+      websockets.handleUpgrade(request, socket, head, (websocket) => o.serveSecrets?.(agent.certificate, websocket));
+    } else if (request.url === standbyPath && agent !== undefined && o.standbys !== undefined) {
+      clearTimeout(agent.timer);
+      websockets.handleUpgrade(request, socket, head, (websocket) => o.standbys?.accept(agent.certificate, websocket));
+    } else if (request.url === sessionPath && accept !== undefined) websockets.handleUpgrade(request, socket, head, accept);
+    else socket.destroy();
+  });
+  return (socket) => {
+    socket.on("error", () => socket.destroy());
+    const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    if (hasChanged()) cas = casOf(o.tls);
+    const certificate = certificateOf(socket, cas);
+    if (typeof certificate === "string") {
+      o.onRefused(`connect: ${certificate}`, "", address);
+      return void socket.destroy();
+    }
+    o.tls.connections?.add(socket);
+    const timer = setTimeout(() => socket.destroy(), upgradeMs).unref();
+    awaited.set(socket, (websocket) => {
+      clearTimeout(timer);
+      const accepted = o.hub.accept(linkOf(websocket), certificate, address);
+      websocket.on("message", (data: Buffer, isBinary) => isBinary || accepted.onFrame(data.toString()));
+      websocket.on("error", () => websocket.terminate()).once("close", () => accepted.onClose());
+    });
+    if (certificate !== null) known.set(socket, { certificate, timer });
+    else strangers.set(socket, timer);
+    http.emit("connection", socket);
+  };
+}
+
+const casOf = ({ ca }: TlsMaterial) => casIn(ca).map((one) => ({ key: one.publicKey, pin: caPin(one) }));
+
+function certificateOf(socket: TLSSocket, cas: ReturnType<typeof casOf>): AgentCertificate | null | RefusalReason {
+  const shown = socket.getPeerX509Certificate();
+  if (shown === undefined) return null;
+  // OpenSSL names only one fault: "expired" does not say that the signature is good.
+  const issuer = socket.authorized && cas.length === 1 ? cas[0] : cas.find(({ key }) => shown.verify(key));
+  if (issuer === undefined) return "foreignCa";
+  const who = readIdentity(shown, null, () => false, null);
+  if (isRefusal(who)) return who.refused;
+  if (who.role !== "agent") return "wrongRole";
+  const { name, clusterId } = who;
+  return {
+    ...agentKeyOf(shown.publicKey),
+    name,
+    clusterId,
+    issuer: issuer.pin,
+    from: shown.validFromDate.getTime(),
+    until: shown.validToDate.getTime(),
+  };
+}
+
+const linkOf = (websocket: WebSocket): Link => ({
+  send: (text) => (websocket.bufferedAmount > memberFrameBytesMax ? websocket.terminate() : websocket.send(text)),
+  close: () => {
+    websocket.close();
+    setTimeout(() => websocket.terminate(), lastWordMs).unref();
+  },
+});

@@ -1,0 +1,165 @@
+/** Serves agents in a daemon: the hub on its port, and the requests to other members. */
+import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentRoutes } from "@aether/core/internal/cluster/agent/routes";
+import { generationId, generations } from "@aether/core/internal/cluster/generation/state";
+import type { HostPort } from "@aether/core/internal/kernel/address";
+import { oidcProviders, providerId, providerOf } from "@aether/core/internal/identity/login/provider";
+import type { EventStore } from "@aether/store/internal/types";
+import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
+import { clientTls, type TlsMaterial } from "../../base/pki/tls.ts";
+import { makePeerHttp, type PeerHttp } from "../member/peer-http.ts";
+import { readOpenFilesMax } from "../../base/process/usage.ts";
+import { askMembers } from "./ask-members.ts";
+import { keepAuthority } from "./authority.ts";
+import { Hub } from "./hub.ts";
+import { listenForAgents, type ListenerOptions, type ServeArtifact, type ServeSecrets } from "./listener.ts";
+import { Liveness } from "./liveness.ts";
+import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
+import type { Question, Reply } from "./questions.ts";
+import { sharedBarrier } from "./shared-barrier.ts";
+import { Standbys } from "./standbys.ts";
+import { Tickets } from "./tickets.ts";
+
+export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
+  readonly store: EventStore;
+  readonly member: number;
+  readonly serveArtifact: ServeArtifact;
+  readonly serveSecrets?: ServeSecrets | undefined;
+  readonly serveLogin?: ListenerOptions["serveLogin"];
+  /** Given what the hub gets, it makes what answers installers. */
+  readonly installs?: (ports: SessionPorts) => { readonly serve: ListenerOptions["serveInstall"]; stop(): void };
+  /** Of the member's API. */
+  readonly listen: HostPort;
+  readonly tls: TlsMaterial & { authority(duty?: "shows"): Promise<ClusterCa>; readonly authorityVersion?: unknown };
+  /** Where this member dials another. */
+  readonly addressOf: (member: number) => string | undefined;
+}
+
+const connectionsMax = 20_000;
+const tellMs = 3_000;
+const listenAgainMs = 5_000;
+const toldMs = 60_000;
+const repliesBytesMax = 16 * 1024 * 1024;
+
+export class AgentService {
+  readonly hub: Hub;
+  readonly tickets = new Tickets();
+  readonly standbys: Standbys;
+  /** A controller: the runner starts it. */
+  readonly liveness: Liveness;
+  /** Why the port is not open although it is needed, or null. */
+  fault: string | null = null;
+  readonly #p: AgentServiceParts;
+  /** Apart, so that slow questions cannot hold up heartbeats. */
+  readonly #http: Readonly<Record<"heard" | "ask", PeerHttp>>;
+  /** Ends the present stage: waiting for the first token or an OIDC provider, waiting for the port, or listening. */
+  #close: () => void;
+  readonly #installs: ReturnType<NonNullable<AgentServiceParts["installs"]>> | undefined;
+  #stopped = false;
+  #toldAt = -Infinity;
+
+  constructor(p: AgentServiceParts) {
+    this.#p = p;
+    const tls = clientTls(p.tls, { clusterId: p.clusterId });
+    this.#http = {
+      heard: makePeerHttp(tls),
+      ask: makePeerHttp(tls, undefined, { connectionsMax: 32, replyBytesMax: repliesBytesMax }),
+    };
+    this.standbys = new Standbys(p);
+    this.liveness = new Liveness(p);
+    const keep = (duty?: "shows") =>
+      keepAuthority(
+        p.clusterId,
+        () => p.tls.authority(duty),
+        () => p.tls.authorityVersion,
+      );
+    const authorities = { signs: keep(), shows: keep("shows") };
+    const gateway = { ...p.gateway, barrier: sharedBarrier(p.timers, (ms) => p.gateway.barrier(ms)) };
+    const ports: SessionPorts = {
+      ...p,
+      gateway,
+      relay: `${p.member}/${Date.now()}`,
+      tellLeader: (heard) => this.#tellLeader(heard),
+      authority: (duty) => authorities[duty ?? "signs"](),
+    };
+    this.hub = new Hub(ports);
+    this.#installs = p.installs?.(ports);
+    const listenIfNeeded = (): void => {
+      if (p.store.world.get(generations, generationId) === undefined && providerOf(p.store.world) === undefined) return;
+      this.#close();
+      void this.#listen();
+    };
+    const openers = [`${generations.name}/${generationId}`, `${oidcProviders.name}/${providerId}`];
+    this.#close = p.store.onApplied((changed) => openers.some((thing) => changed?.has(thing) !== false) && listenIfNeeded());
+    listenIfNeeded();
+  }
+
+  /** Asks through all members. An agent that has no session, or is late, has no reply. */
+  async ask(question: Question): Promise<readonly Reply[]> {
+    const { store, member, addressOf } = this.#p;
+    const { voters, learners } = store.membership;
+    const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
+    const remote = others.map((address) => async (passed: Question) => {
+      const reply = await this.#http.ask.ask("POST", address, agentRoutes.routes.ask.path, question.withinMs, passed);
+      return reply.ok && reply.status === 200 ? (reply.body as { readonly replies: readonly Reply[] }).replies : [];
+    });
+    return askMembers(question, (own) => this.hub.questions.ask(own), remote);
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#close();
+    this.hub.stop();
+    this.#installs?.stop();
+    for (const http of Object.values(this.#http)) http.close();
+  }
+
+  async #tellLeader(heard: Heard): Promise<Confirmation | null> {
+    const { state, leader } = this.#p.store.role;
+    if (state === "leader") return this.liveness.confirm(heard);
+    const address = this.#p.addressOf(leader);
+    if (address === undefined) return null;
+    const reply = await this.#http.heard.ask("POST", address, agentRoutes.routes.heard.path, tellMs, heard);
+    return reply.ok && reply.status === 200 ? (reply.body as Confirmation) : null;
+  }
+
+  /** A member whose port is taken goes on, and its agents go to the others. */
+  async #listen(): Promise<void> {
+    const { listen, tls, log, timers, onRefused } = this.#p;
+    const port = agentPortOf(listen.port);
+    const max = Math.min(connectionsMax, Math.floor((readOpenFilesMax() ?? Infinity) / 2));
+    const onFull = (): void => {
+      if (timers.now() - this.#toldAt < toldMs) return;
+      this.#toldAt = timers.now();
+      log.warn("agent-port-full", {
+        connections_max: max,
+        next: "add members, or raise the limit of open files (LimitNOFILE, ulimit -n)",
+      });
+    };
+    try {
+      this.#close = await listenForAgents({
+        host: listen.host,
+        port,
+        tls,
+        hub: this.hub,
+        tickets: this.tickets,
+        standbys: this.standbys,
+        connectionsMax: max,
+        onFull,
+        serveArtifact: this.#p.serveArtifact,
+        serveSecrets: this.#p.serveSecrets,
+        serveLogin: this.#p.serveLogin,
+        serveInstall: this.#installs?.serve,
+        onRefused,
+      });
+      this.fault = null;
+      log.info("listening-for-agents", { port });
+    } catch (error) {
+      const why = `cannot listen for agents on port ${port}: ${(error as Error).message}`;
+      if (why !== this.fault) log.error("agent-port-closed", { why, next: "free the port; it is tried again every 5 s" });
+      this.fault = why;
+      this.#close = timers.after(listenAgainMs, () => void this.#listen());
+    }
+    if (this.#stopped) this.#close();
+  }
+}

@@ -1,0 +1,135 @@
+/** Pushes what was recorded to the remote: again and again until it is taken, and never over what somebody else has put there. */
+import { FailPush, RecordPush } from "@aether/core/internal/cluster/backup-job/commands";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { BackupPushedAs } from "@aether/core/internal/cluster/backup-job/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Pushed, PushOptions } from "@aether/store/internal/git/remote";
+import { Untrusted } from "@aether/store/internal/git/remote-faults";
+import type { Answer, EventStore } from "@aether/store/internal/types";
+import type { Log } from "../../base/process/log.ts";
+import { backupFault, type BackupFaultText, shortened } from "./fault.ts";
+import { BackOff } from "../runner/back-off.ts";
+
+export interface PusherOptions {
+  readonly cluster: { readonly name: string };
+  /** Null: nothing is pushed. */
+  readonly remote: string | null;
+  /** The repository's, for hints. */
+  readonly dir: string;
+  readonly store: Pick<EventStore, "world" | "role">;
+  readonly push: (how: Pick<PushOptions, "force" | "before">) => Promise<Pushed>;
+  readonly submit: (command: Command) => Promise<Answer>;
+  readonly log: Log;
+  /** Monotonic milliseconds. */
+  readonly now: () => number;
+}
+
+const failedMs = [5_000, 600_000] as const;
+
+const hints = {
+  diverged: "the remote has commits that are not of this line: look at it; aether backup push --force replaces them",
+  refused: "look at [backup] remote, remote_user and remote_token; it is tried again by itself",
+  unreachable: "it is tried again by itself",
+  untrusted: "[backup] remote_ca names a file with the certificate of the authority that signed it; it is tried again by itself",
+  bitbucket:
+    "Bitbucket Cloud knows no user git: [backup] remote_user is x-token-auth for a repository's access token, and " +
+    "x-bitbucket-api-token-auth for a person's API token",
+} as const;
+
+type NotPushed = Exclude<Pushed, { readonly ok: true }>;
+
+export class Pusher {
+  readonly #o: PusherOptions;
+  readonly #failed = new BackOff(...failedMs);
+  /** The recorded commit that is at the remote as far as this leader knows. */
+  #done: string | null = null;
+  #looking = false;
+  /** One at a time: a large one may take hours. */
+  #running: { readonly force: boolean; readonly upTo: number; readonly result: Promise<Pushed> } | null = null;
+
+  constructor(o: PusherOptions) {
+    this.#o = o;
+  }
+
+  /** On the leader: pushes the newest recorded commit if it is not at the remote. */
+  async look(wakeIn?: (ms: number) => void): Promise<void> {
+    const { remote, store, now } = this.#o;
+    if (store.role.state !== "leader") {
+      this.#done = null;
+      this.#failed.done();
+      return;
+    }
+    const { last, pushed, pushFailed } = backupsOf(store.world);
+    if (remote === null || last === null || this.#looking) return;
+    const there = pushed?.commit === last.commit && pushed.remote === remote && pushFailed === null;
+    if (there || this.#done === last.commit) return;
+    if (!this.#failed.over(now())) return wakeIn?.(this.#failed.until - now());
+    this.#looking = true;
+    try {
+      const result = await this.push(false);
+      if (result.ok) {
+        this.#done = last.commit;
+        this.#failed.done();
+      } else {
+        this.#failed.failed(now());
+        wakeIn?.(this.#failed.until - now());
+      }
+    } finally {
+      this.#looking = false;
+    }
+  }
+
+  /** Pushes now, or joins a running push of the same backup, and records what came of it. Any member may: all have the same repository. */
+  async push(force: boolean): Promise<Pushed> {
+    const upTo = backupsOf(this.#o.store.world).last?.upTo ?? 0;
+    while (this.#running !== null) {
+      const { result } = this.#running;
+      if (this.#running.upTo >= upTo && (this.#running.force || !force)) return result;
+      await result;
+    }
+    const result = this.#push(force).finally(() => (this.#running = null));
+    this.#running = { force, upTo, result };
+    return result;
+  }
+
+  async #push(force: boolean): Promise<Pushed> {
+    const { cluster, remote, dir, push, submit, log } = this.#o;
+    if (remote === null) throw new Error("there is no remote to push to");
+    const result = await push({ force, ...this.#before(remote) });
+    const { last } = backupsOf(this.#o.store.world);
+    if (result.ok) {
+      const { pushed: commit, as, bytes } = result;
+      log.info("backup-pushed", { commit, remote, bytes });
+      await submit(RecordPush.of(cluster.name, { commit, remote, ...(as === commit ? {} : { as }) }));
+    } else {
+      const { why, hint } = pushFault(result, dir, remote);
+      log.warn("backup-push-failed", { kind: result.kind, why });
+      if (last !== null) await submit(FailPush.of(cluster.name, { commit: last.commit, remote, why, hint }));
+    }
+    return result;
+  }
+
+  /** What was recorded of this remote; nothing while other names of commits cannot be recorded. */
+  #before(remote: string): Pick<PushOptions, "before"> {
+    const { world } = this.#o.store;
+    if ((theCluster(world)?.row.featureLevel ?? 1) < BackupPushedAs.level) return {};
+    const { pushed } = backupsOf(world);
+    return { before: pushed?.remote === remote ? { commit: pushed.commit, as: pushed.as ?? pushed.commit } : null };
+  }
+}
+
+/** Why a push was not done, and what to do about it. `dir`: the repository's that was to be pushed. */
+export function pushFault(failed: NotPushed, dir: string, remote: string): BackupFaultText {
+  if (failed.kind !== "here") return { why: shortened(failed.why), hint: hintOf(failed, remote) };
+  const { why, hint } = backupFault(failed.cause ?? failed.why, dir);
+  return { why: shortened(`this node could not prepare it: ${why}`), hint };
+}
+
+function hintOf({ kind, why, cause }: Exclude<NotPushed, { readonly kind: "here" }>, remote: string): string {
+  if (cause instanceof Untrusted) return hints.untrusted;
+  const isUnknownUser = why.includes("(401)") && remote.startsWith("https://bitbucket.org/");
+  return isUnknownUser ? hints.bitbucket : pushHint(kind);
+}
+
+export const pushHint = (kind: keyof typeof hints): string => hints[kind];

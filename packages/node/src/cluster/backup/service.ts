@@ -1,0 +1,259 @@
+/**
+ * The backups of one member, put together: its repository, the controller that writes or mirrors it, the push, and the packing that keeps it
+ * small. Nothing here may end the member: what a disk or another member does wrong is recorded or logged, and tried again.
+ */
+import { randomUUID } from "node:crypto";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { registry } from "@aether/core/internal/registry";
+import { joinedMembers } from "@aether/core/internal/cluster/member/state";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import { BackupReader } from "@aether/store/internal/backup/backup-reader";
+import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
+import { consolidate } from "@aether/store/internal/git/consolidate";
+import { push, type Pushed, type Remote } from "@aether/store/internal/git/remote";
+import { cutHistory } from "@aether/store/internal/git/shallow";
+import { ownPace } from "@aether/store/internal/pace";
+import type { Answer, EventStore } from "@aether/store/internal/types";
+import type { Redacted } from "effect/Redacted";
+import type { Log } from "../../base/process/log.ts";
+import type { Gateway } from "../gateway/gateway.ts";
+import { Runner } from "../runner/runner.ts";
+import { CatchUp, type Behind } from "./catch-up.ts";
+import type { PeerCopy } from "./copies.ts";
+import { backupFault } from "./fault.ts";
+import { BackupController } from "./controller.ts";
+import type { PeerRepositories } from "./peer-repository.ts";
+import { LastReplay } from "./last-replay.ts";
+import { backupControllers, type BackupPass, type BackupPasses } from "./passes.ts";
+import { Pusher } from "./pusher.ts";
+import { RepositoryHome } from "./repository-home.ts";
+
+export interface BackupServiceParts {
+  readonly cluster: { readonly id: string; readonly name: string };
+  readonly node: string;
+  readonly dataDir: string;
+  readonly settings: BackupSettings;
+  /** Of the remote. */
+  readonly token: Redacted | null;
+  readonly store: EventStore;
+  readonly gateway: Gateway;
+  readonly peers: PeerRepositories;
+  readonly log: Log;
+}
+
+export interface BackupService {
+  readonly settings: BackupSettings;
+  readonly home: RepositoryHome;
+  readonly passes: BackupPasses;
+  /** Whether this member's repository is the one that the others mirror. */
+  readonly writes: boolean;
+  /** Over the repository as it is now; rejects where it cannot be read. */
+  reader(): Promise<BackupReader>;
+  /** Null when this member's repository holds what was recorded last; else what it lacks, after at most `withinMs` of fetching it. */
+  newest(withinMs: number): Promise<Behind | null>;
+  /** What was planned last. */
+  readonly moments: LastReplay;
+  /** Requests that read the repository at the moment. */
+  readonly readings: Set<symbol>;
+  /** From this member, whoever leads. Call only with a remote. */
+  pushNow(force: boolean): Promise<Pushed>;
+  /** Resolves when nothing of it touches the store any more. */
+  stop(): Promise<void>;
+}
+
+const submitMs = 10_000;
+const caughtUpMs = 2_000;
+
+/** Backups with a runner of their own, for a program that starts no other controller. */
+export function startBackups(p: BackupServiceParts): BackupService {
+  const service = openBackups(p);
+  const runner = new Runner(backupControllers({ current: service }), { ...p, timers: systemClock, clock: Date });
+  const close = service.stop.bind(service);
+  return Object.assign(service, { stop: () => runner.stop().then(close) });
+}
+
+/** Nothing is written, mirrored or pushed until a runner calls the service's `passes`. */
+export function openBackups(p: BackupServiceParts): BackupService {
+  const { cluster, settings, store, log } = p;
+  const home = new RepositoryHome(repositoryFolder(p));
+  const { onLeader, anywhere } = submittersOf(p);
+  const tidier = new Tidier(home, () => cutOf(p, home), log);
+  const ending = new AbortController();
+  const moments = new LastReplay();
+  const pusher = new Pusher({
+    cluster,
+    remote: settings.remote,
+    dir: home.dir,
+    store,
+    push: async (how) => push(await home.repository(), remoteOf(p), { ...how, pace: ownPace(), signal: ending.signal }),
+    submit: anywhere,
+    log,
+    now: () => performance.now(),
+  });
+  const reader = async (): Promise<BackupReader> => {
+    await home.repository();
+    return BackupReader.open(home.dir, registry, ownPace());
+  };
+  const controller = new BackupController({
+    cluster,
+    settings,
+    store,
+    home,
+    openWriter: async () => {
+      // only the home makes the repository
+      await home.repository();
+      return BackupWriter.open({ dir: home.dir, store, registry, cluster });
+    },
+    caughtUp: async () => typeof (await p.gateway.barrier(caughtUpMs)) === "number",
+    thingsIn: async (commit) => countOf((await (await reader()).manifest(commit)).counts),
+    peers: () => copiesOf(p),
+    submit: onLeader,
+    onRecorded: () => tidier.begin(),
+    stopTidying: () => tidier.stop(),
+    log,
+    now: () => performance.now(),
+    wallClock: Date.now,
+    pause: (ms) => sleep(ms),
+  });
+  const catchUp = catchUpOf(p, home, tidier, () => controller.writes);
+  const running = passesOf(controller, pusher, ending.signal);
+  return {
+    passes: running.passes,
+    settings,
+    home,
+    get writes() {
+      return controller.writes;
+    },
+    reader,
+    newest: (withinMs) => catchUp.newest(withinMs),
+    moments,
+    readings: new Set(),
+    pushNow: (force) => pusher.push(force),
+    stop: async () => {
+      ending.abort();
+      moments.forget();
+      controller.stopped = true;
+      // what is being fetched breaks off
+      p.peers.close();
+      await Promise.all([running.idle(), catchUp.stop()]);
+      await controller.stop();
+      await tidier.stop();
+    },
+  };
+}
+
+const countOf = (counts: Readonly<Record<string, number>>): number =>
+  Object.values(counts).reduce((sum, count) => sum + count, 0);
+
+/** Where a member's repository lies. */
+export const repositoryFolder = ({
+  settings: { path },
+  dataDir,
+  node,
+}: Pick<BackupServiceParts, "settings" | "dataDir" | "node">): string =>
+  path === null ? join(dataDir, "backup.git") : join(path, `${node}.git`);
+
+const catchUpOf = (p: BackupServiceParts, home: RepositoryHome, tidier: Tidier, writes: () => boolean): CatchUp =>
+  new CatchUp({
+    store: p.store,
+    node: p.node,
+    home,
+    peers: () => copiesOf(p),
+    writes,
+    stopTidying: () => tidier.stop(),
+    now: () => performance.now(),
+    pause: (ms) => sleep(ms),
+    patience: (ms) => sleep(ms, undefined, { ref: false }),
+  });
+
+/** Passes that do nothing once `ending` is aborted, and a way to wait for those that run. */
+function passesOf(
+  controller: BackupController,
+  pusher: Pusher,
+  ending: AbortSignal,
+): { passes: BackupPasses; idle(): Promise<unknown> } {
+  const newest = new Map<object, Promise<void>>();
+  const passOf =
+    (part: BackupController | Pusher): BackupPass =>
+    async (wakeIn) => {
+      if (ending.aborted) return;
+      newest.set(part, part.look(wakeIn));
+      await newest.get(part);
+    };
+  return { passes: { write: passOf(controller), push: passOf(pusher) }, idle: () => Promise.allSettled(newest.values()) };
+}
+
+type Submitter = (command: Command) => Promise<Answer>;
+
+/** As this member: to the store here, which takes it only while it leads, or to whoever leads. */
+function submittersOf({ node, store, gateway }: BackupServiceParts): {
+  readonly onLeader: Submitter;
+  readonly anywhere: Submitter;
+} {
+  const actor = { name: node, role: "member" } as const;
+  return {
+    onLeader: (command) => new Promise((resolve) => store.submit({ command, actor, request: null }, resolve)),
+    anywhere: (command) => gateway.settle({ command, actor, request: { client: `node:${node}`, id: randomUUID() } }, submitMs),
+  };
+}
+
+function copiesOf({ node, store, peers }: BackupServiceParts): readonly PeerCopy[] {
+  return joinedMembers(store.world).flatMap(({ name, member, address }) =>
+    name === node ? [] : [{ node: name, member, source: peers.at(address) }],
+  );
+}
+
+/** The remote of these settings, with its credentials. */
+export function remoteOf({ settings, token }: Pick<BackupServiceParts, "settings" | "token">): Remote {
+  const credentials = token === null ? null : { user: settings.remoteUser, token };
+  return { url: settings.remote ?? "", credentials, ca: settings.remoteCa };
+}
+
+/** Cuts off what is older than what is kept, as long as the remote does not wait for it. Call in the home's `exclusive`. */
+async function cutOf({ settings: { keep, remote }, store }: BackupServiceParts, home: RepositoryHome): Promise<void> {
+  const { pushed } = backupsOf(store.world);
+  const until = pushed?.remote === remote ? pushed.commit : null;
+  await cutHistory(await home.repository(), keep, ...(remote === null ? [] : [until]));
+}
+
+/** Keeps the repository small, beside everything else: one run at a time, broken off when the repository becomes another's. */
+class Tidier {
+  readonly #home: RepositoryHome;
+  readonly #cut: () => Promise<void>;
+  readonly #log: Log;
+  #running: { readonly done: Promise<void>; readonly signal: AbortController } | null = null;
+
+  constructor(home: RepositoryHome, cut: () => Promise<void>, log: Log) {
+    this.#home = home;
+    this.#cut = cut;
+    this.#log = log;
+  }
+
+  begin(): void {
+    if (this.#running !== null) return;
+    const signal = new AbortController();
+    const done = this.#tidy(signal.signal)
+      .catch((error: unknown) => {
+        if (!signal.signal.aborted) this.#log.warn("backup-packing", { ...backupFault(error, this.#home.dir) });
+      })
+      .finally(() => (this.#running = null));
+    this.#running = { done, signal };
+  }
+
+  async stop(): Promise<void> {
+    this.#running?.signal.abort();
+    await this.#running?.done;
+  }
+
+  async #tidy(signal: AbortSignal): Promise<void> {
+    const repository = await this.#home.repository();
+    await this.#home.exclusive(this.#cut);
+    const packed = await consolidate(repository, { pace: ownPace(), signal });
+    if (packed !== null)
+      this.#log.info("backup-packed", { packs: packed.packsBefore, bytes: packed.bytes, before: packed.bytesBefore });
+  }
+}

@@ -1,0 +1,23 @@
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { WebSocket } from "ws";
+import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
+import { websocketTls, type ClientTlsOptions } from "../../base/pki/tls.ts";
+import { refusalOf } from "./http-client.ts";
+
+const handshakeTimeout = 8_000;
+
+/** Opens a stream's websocket at a member. The caller speaks first. */
+export function openHop(endpoint: string, path: string, tls: ClientTlsOptions): Promise<WebSocket | Rejection> {
+  const ws = new WebSocket(`wss://${endpoint}${path}`, { ...websocketTls(tls), ...hopOptions, handshakeTimeout });
+  return new Promise((resolve) => {
+    ws.once("open", () => resolve(keepAlive(ws)));
+    ws.on("error", ({ message }) =>
+      resolve(reject("not_ready", `${endpoint} does not answer: ${message}`, "aether cluster status")),
+    );
+    ws.once("unexpected-response", (_request, message) => {
+      void refusalOf({ message, endpoint })
+        .then(({ rejection }) => resolve(rejection))
+        .finally(() => ws.terminate());
+    });
+  });
+}

@@ -1,0 +1,14 @@
+/** An agent's data folder on the real disk, for the daemon and for the commands of its box. */
+import { takeLock } from "@aether/cloud/internal/local/lock";
+import { AgentFolder } from "../../agent/folder.ts";
+import { writeDurably } from "../member/durable-file.ts";
+
+const lockWaitMs = 1_000;
+
+export const agentFolder = (path: string): AgentFolder =>
+  new AgentFolder(path, { writeDurably, takeLock: (lock) => takeLock(lock, "agent", lockWaitMs) });
+
+/** For a folder whose agent has ended: see agent/workloads/resources/end-work.ts. */
+export async function endWorkIn(path: string, how: "halt" | "remove" | "kill"): Promise<void> {
+  await (await import("../../agent/workloads/resources/end-work.ts")).endWork(agentFolder(path), how);
+}

@@ -1,0 +1,197 @@
+/** The leader's controllers for the Raft group itself: membership, feature level, checkpoints and clocks. */
+import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/cluster/commands";
+import { LogTimeAhead } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
+import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
+import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
+import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
+import type { NodeId } from "@aether/raft/internal/types";
+import type { Log } from "../../base/process/log.ts";
+import type { ClusterClock } from "../member/cluster-clock.ts";
+import type { RunningMember } from "../member/member.ts";
+import { settledLevel, type LevelStatus } from "../member/levels.ts";
+import type { ControllerContext, NodeController } from "../runner/controller.ts";
+import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
+import { makeContactClock } from "./contact.ts";
+import { makeMembershipExecutor } from "./membership.ts";
+
+export interface LeaderDutiesOptions {
+  readonly cluster: { readonly id: string; readonly name: string };
+  readonly node: string;
+  readonly member: Pick<RunningMember, "store" | "driver" | "member">;
+  /** This member's certificate (PEM), and what its key makes of a statement. */
+  readonly signer: { readonly certificate: string; readonly sign: (statement: Uint8Array) => string };
+  /** How often checkpoints are due. */
+  readonly checkpoints?: CheckpointPace;
+  readonly log: Log;
+  /** Monotonic milliseconds. */
+  readonly now: () => number;
+  /** Milliseconds since a member's last word; null before the first. */
+  readonly heardAgoMs: (member: NodeId) => number | null;
+  /** What the others said in the newest round. */
+  readonly heard: () => readonly LevelStatus[];
+  /** What this member says of itself. Without it the feature level is not raised. */
+  readonly own?: () => Pick<LevelStatus, "uptimeMs" | "upgrading">;
+  /** How long all members run before the feature level rises. Default: a day. */
+  readonly settledMs?: number;
+  /** What entries are dated by, and how far this computer's own clock is off. */
+  readonly clock: Pick<ClusterClock, "now" | "offMs" | "sound">;
+}
+
+/** How long a leader's clock is off before it hands over, and between two tries. */
+const wrongClockMs = 5_000;
+const transferMs = 5_000;
+/** Between two samples of what changes without an entry: Raft's progress, peer status and clocks. */
+const sampleMs = 200;
+
+export const leaderControllers = (o: LeaderDutiesOptions): readonly NodeController[] => [
+  membershipController(o),
+  featureLevelController(o),
+  checkpointController(o),
+  clockController(o),
+];
+
+function membershipController({ node, member, now, heardAgoMs, log }: LeaderDutiesOptions): NodeController {
+  const contact = makeContactClock(now);
+  const heardAt = (id: NodeId): number | undefined => {
+    const ago = heardAgoMs(id);
+    return ago === null ? undefined : now() - ago;
+  };
+  const silenceOf = (members: readonly NodeId[]) => contact.ages(members, heardAt);
+  return {
+    name: "membership",
+    watches: ["cluster", "node"],
+    gapMs: sampleMs,
+    onRole: (role) => contact.onRole(role),
+    start: ({ world, submit, wake }) => {
+      const membership = makeMembershipExecutor({ node, world, raft: member.driver, now, silenceOf, submit, log });
+      return {
+        reconcile: async ({ changed, sweep }) => {
+          wake();
+          await membership.look(sweep || changed.size > 0);
+          return [];
+        },
+      };
+    },
+  };
+}
+
+function featureLevelController(o: LeaderDutiesOptions): NodeController {
+  const { cluster, heard, own, settledMs = settledDayMs, log, member } = o;
+  return {
+    name: "feature-level",
+    watches: ["cluster", "upgrade"],
+    start: ({ world, submit, wakeIn }) => ({
+      reconcile: async () => {
+        const reached = theCluster(world)?.row.featureLevel ?? featureLevel;
+        if (reached >= featureLevel || own === undefined || upgradeOf(world, cluster.name)?.state === "running") return [];
+        wakeIn(sampleMs);
+        const level = settledLevel(
+          member.store,
+          [...heard(), { ...own(), member: member.member, level: featureLevel }],
+          settledMs,
+        );
+        if (level === null) return [];
+        const answer = await submit(RaiseFeatureLevel.of(cluster.name, { level }));
+        if (answer.ok) log.info("feature-level", { from: reached, level });
+        else log.warn("feature-level-refused", { level, reason: answer.rejection.reason, message: answer.rejection.message });
+        return [];
+      },
+    }),
+  };
+}
+
+function checkpointController({
+  cluster,
+  node,
+  signer,
+  checkpoints,
+  now,
+  clock,
+  member: { store },
+}: LeaderDutiesOptions): NodeController {
+  return {
+    name: "checkpoints",
+    watches: "log",
+    gapMs: sampleMs,
+    start: ({ world, wakeIn, isActive }) => {
+      let last = { recordedAt: -1, since: 0 };
+      return {
+        reconcile: async () => {
+          const row = theCluster(world)?.row;
+          if (row === undefined) return [];
+          const recordedAt = row.checkpoint?.index ?? 0;
+          if (recordedAt !== last.recordedAt) {
+            // A new leader goes on with the wait of the one before.
+            const page = last.recordedAt < 0 ? await store.entries(Math.max(1, recordedAt), 8) : { entries: [] };
+            const at = "entries" in page ? page.entries.find((entry) => entry.at > 0)?.at : 0;
+            last = { recordedAt, since: now() - (at === undefined ? 0 : Math.max(0, clock.now() - at)) };
+            if (!isActive()) return [];
+          }
+          if (!checkpointDue(last, store.applied, now(), checkpoints)) {
+            if (store.applied > recordedAt) wakeIn(last.since + (checkpoints?.ms ?? checkpointMs) - now());
+            return [];
+          }
+          const { index: upTo, chain } = store.auditHead();
+          const facts = { upTo, chain, state: store.stateDigest().digest, signer: node };
+          const signature = signer.sign(checkpointStatement({ clusterId: cluster.id, ...facts }));
+          return [RecordCheckpoint.of(cluster.name, { ...facts, certificate: signer.certificate, signature })];
+        },
+      };
+    },
+  };
+}
+
+function clockController(o: LeaderDutiesOptions): NodeController {
+  return {
+    name: "clocks",
+    watches: [],
+    gapMs: sampleMs,
+    start: (context) => {
+      /** Since when this member's clock has been off, or since it last tried to hand over because of that. */
+      let wrongSince: number | null = null;
+      return {
+        reconcile: async () => {
+          context.wake();
+          await recordTimesAhead(o, context);
+          const off = o.clock.offMs ?? 0;
+          wrongSince = off === 0 || theCluster(context.world) === undefined ? null : (wrongSince ?? o.now());
+          if (wrongSince === null || o.now() - wrongSince < wrongClockMs || !context.isActive()) return [];
+          wrongSince = o.now();
+          await transferToSoundClock(o, off);
+          return [];
+        },
+      };
+    },
+  };
+}
+
+/** Once for each time at which the log stands still. Before the feature level allows it, only the status tells. */
+async function recordTimesAhead(
+  { cluster, clock, log, member }: LeaderDutiesOptions,
+  { world, submit }: ControllerContext,
+): Promise<void> {
+  const { at } = member.store.moment();
+  if (at - clock.now() <= aheadLeastMs) return;
+  const row = theCluster(world)?.row;
+  if (row === undefined || row.featureLevel < LogTimeAhead.level || row.timesAhead?.at(-1)?.log === at) return;
+  const answer = await submit(RecordLogTimeAhead.of(cluster.name, { clock: clock.now() }));
+  if (answer.ok && answer.changed) log.warn("log-time-ahead", { ms: at - clock.now(), index: answer.index });
+}
+
+/** Entries get the right time from this member too; but whoever reads its clock directly, as certificates do, would be told a wrong one. */
+async function transferToSoundClock({ clock, log, member }: LeaderDutiesOptions, off: number): Promise<void> {
+  const { membership, progress } = member.driver.status();
+  const onDuty = new Set(membersOnDuty(member.store.world).map((row) => row.member));
+  const others = membership.voters.filter((id) => id !== member.member && onDuty.has(id));
+  const able = others.filter((id) => clock.sound.has(id) && progress.get(id)?.active === true);
+  const to = able.toSorted((a, b) => (progress.get(b)?.match ?? 0) - (progress.get(a)?.match ?? 0) || a - b)[0];
+  log.warn("wrong-clock", { ahead_ms: Math.round(off), to: to ?? "nobody" });
+  if (to === undefined) return;
+  await member.driver.transfer(to, transferMs).catch((error: Error) => {
+    if (error.name !== "TransferFailed") throw error;
+    log.warn("wrong-clock", { to, failed: error.message });
+  });
+}

@@ -1,0 +1,183 @@
+/** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { agentServiceSettings } from "../../base/process/agent-unit.ts";
+import { exitCodes, finalExitCodes } from "../../base/process/exit-codes.ts";
+import { agentNodeOptions, daemonNodeOptions } from "../../base/process/node-options.ts";
+import type { JoinFileVersion } from "./join-file.ts";
+
+/** From where the machine gets Node and aetherd: the URL, and the SHA-256 of the file as 64 hex digits. */
+export interface Bundle {
+  readonly url: string;
+  readonly sha256: string;
+}
+
+/** A member by the version of its join file, or an agent. "any-release": version 2, which the script converts for an older aetherd. */
+export type StartAs = JoinFileVersion | "any-release" | "agent";
+
+const grammar = /^((?:https:\/\/|http:\/\/(?:127(?:\.\d{1,3}){3}|localhost|\[::1\])[:/])[!-"$-~]{1,1900})#sha256=([0-9a-f]{64})$/;
+
+/** `https://HOST/NAME#sha256=HEX` taken apart; http only on loopback, where nobody stands between. Null when it is no such line. */
+export function parseBundleUrl(text: string): Bundle | null {
+  const [, url, sha256] = grammar.exec(text) ?? [];
+  return url === undefined || sha256 === undefined ? null : { url, sha256 };
+}
+
+export const paths = {
+  join: "/etc/aether/join.json",
+  /** The join file of version 1. */
+  birth: "/etc/aether/birth.json",
+  agentEnvironment: "/etc/aether/agent.env",
+  script: "/etc/aether/start.sh",
+  unit: "/etc/systemd/system/aetherd.service",
+  home: "/opt/aether",
+  state: "/var/lib/aether",
+  /** On the machine of a member that runs workloads. */
+  memberAgentUnit: "/etc/systemd/system/aetherd-agent.service",
+} as const;
+
+/** Where each version of the join file lies, and the option of aetherd that names it. */
+export const joinFileNames = {
+  1: { option: "--birth", path: paths.birth },
+  2: { option: "--join", path: paths.join },
+} as const;
+
+/** The file in {@link paths}.home that says which bundle lies there, written last. */
+export const bundleMark = ".sha256";
+
+/**
+ * `start.sh` makes the user, gives it its join file and starts the unit; the unit has `start.sh bundle` bring what is to be run, so that a
+ * machine whose first start was cut short goes on at the next. Under AETHER_ROOT, for tests, all paths are below that folder and no user is
+ * made. AETHER_RETRY_S: seconds between two tries to fetch.
+ */
+export const startScript = (bundle: Bundle | null, as: StartAs = 1): string => `#!/bin/sh
+set -eu
+umask 022
+root=\${AETHER_ROOT:-}
+home=$root${paths.home}
+url=${quoted(bundle?.url ?? "")}
+sha=${quoted(bundle?.sha256 ?? "")}
+
+say() { echo "aether: $*" >&2; }
+
+fetch() {
+  if command -v curl >/dev/null 2>&1; then
+    curl -fsSL --connect-timeout 20 --max-time 600 -o "$1" "$url"
+  elif command -v wget >/dev/null 2>&1; then
+    wget -q -T 60 -t 1 -O "$1" "$url"
+  else
+    python3 -c 'import shutil, sys, urllib.request as r
+shutil.copyfileobj(r.urlopen(sys.argv[1], timeout=60), open(sys.argv[2], "wb"))' "$url" "$1"
+  fi
+}
+
+bundle() {
+  if [ -z "$url" ]; then
+    [ -x "$home/bin/node" ] && [ -f "$home/aetherd.js" ] && return 0
+    say "there is no bundle in $home and no bundle_url says from where"
+    return 1
+  fi
+  [ "$(cat "$home/${bundleMark}" 2>/dev/null)" = "$sha" ] && return 0
+  new=$home.new
+  file=$home.tar.gz
+  mkdir -p "$(dirname "$home")"
+  tries=0
+  until fetch "$file" && [ "$(sha256sum <"$file" | cut -c1-64)" = "$sha" ]; do
+    rm -f "$file"
+    tries=$((tries + 1))
+    say "the bundle was not had, or has another digest than $sha (try $tries of 30)"
+    [ "$tries" -lt 30 ] || return 1
+    sleep "\${AETHER_RETRY_S:-10}"
+  done
+  rm -rf "$new"
+  mkdir "$new"
+  tar -xzf "$file" -C "$new" --strip-components=1 --no-same-owner
+  echo "$sha" >"$new/${bundleMark}"
+  find "$new" -type f -exec sync {} +
+  rm -rf "$home"
+  mv "$new" "$home"
+  rm -f "$file"
+}
+
+if [ "\${1:-}" = bundle ]; then
+  bundle
+  exit
+fi
+${as === "any-release" ? runAnyRelease() : ""}if [ -z "$root" ]; then
+  id aether >/dev/null 2>&1 || useradd --system --home-dir ${paths.state} --shell /usr/sbin/nologin aether
+${as === "agent" ? "" : `  chown aether "$root${as === 1 ? paths.birth : paths.join}"\n`}fi
+systemctl daemon-reload
+systemctl enable aetherd.service
+systemctl start --no-block aetherd.service
+`;
+
+/** `start.sh run`, as the unit's user. Every aetherd reads version 1, so a question that fails does no harm. */
+const runAnyRelease = (): string => `if [ "\${1:-}" = run ]; then
+  set -- "$home/bin/node" ${daemonNodeOptions.join(" ")} "$home/aetherd.js"
+  case $("$@" --help </dev/null || true) in *--join*) exec "$@" --join "$root${paths.join}" ;; esac
+  older=$root${paths.state}/join-v1.json
+  if [ ! -s "$older" ]; then
+    (umask 077 && sed 's/"version":2/"version":1/; s/"token":/"ticket":/' "$root${paths.join}" >"$older")
+    sync "$older"
+  fi
+  exec "$@" ${joinFileNames[1].option} "$older"
+fi
+`;
+
+export const aetherdLine = (nodeOptions: readonly string[]): string =>
+  [`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`].join(" ");
+
+function startLine(nodeOptions: readonly string[], as: StartAs): string {
+  if (as === "any-release") return `/bin/sh ${paths.script} run\nSyslogIdentifier=aetherd`;
+  if (as === "agent") return `${aetherdLine(nodeOptions)} agent\nEnvironmentFile=${paths.agentEnvironment}`;
+  return `${aetherdLine(nodeOptions)} ${joinFileNames[as].option} ${joinFileNames[as].path}`;
+}
+
+const memberSandbox = "NoNewPrivileges=yes\nProtectSystem=full\nProtectHome=yes\nPrivateTmp=yes";
+
+export const unit = (nodeOptions: readonly string[], as: StartAs = 1): string => `[Unit]
+Description=Aether node
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+User=${as === "agent" ? "root" : "aether"}
+ExecStartPre=+/bin/sh ${paths.script} bundle
+ExecStart=${startLine(nodeOptions, as)}
+StateDirectory=aether
+StateDirectoryMode=0700
+TimeoutStartSec=3h
+TimeoutStopSec=30
+Restart=on-failure
+RestartSec=2
+RestartPreventExitStatus=${finalExitCodes.join(" ")}
+LimitNOFILE=65536
+${as === "agent" ? agentServiceSettings : memberSandbox}
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+/**
+ * A member's agent is a unit of its own, as root: only so can its workloads run as users who cannot read the member's folder. It starts
+ * again also after it has left, and then waits for another token. An aetherd of before 0.6.0 ends with the code for a wrong option.
+ */
+export const memberAgentUnit = `[Unit]
+Description=Aether agent of this member
+After=aetherd.service
+
+[Service]
+ExecStart=${aetherdLine(agentNodeOptions)} agent --member ${paths.state}
+# The clouds' metadata services give out this machine's identity, which makes and deletes machines.
+Environment=AETHER_WORKLOAD_DENY=169.254.169.254,fd00:ec2::254,fd20:ce::254
+StateDirectory=aetherd-agent
+StateDirectoryMode=0700
+TimeoutStopSec=30
+Restart=always
+RestartSec=3
+RestartPreventExitStatus=${exitCodes.usage}
+LimitNOFILE=65536
+${agentServiceSettings}
+
+[Install]
+WantedBy=multi-user.target
+`;

@@ -1,0 +1,88 @@
+/**
+ * What a new machine is given by the vendor: a cloud-config whose body is JSON, which is YAML too. Readable to every process of the machine:
+ * the one secret in it is the join token.
+ */
+import { basename } from "node:path";
+import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
+import * as Schema from "effect/Schema";
+import { agentNodeOptions, daemonNodeOptions } from "../../base/process/node-options.ts";
+import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
+import { joinFileNames, memberAgentUnit, paths, startScript, unit, type Bundle, type StartAs } from "./start-script.ts";
+
+const head = "#cloud-config\n";
+
+/**
+ * At most 16 KiB are for all vendors; this is some 4 KiB. The same arguments give the same text, in every release: providers know an
+ * attempt by its digest. An aetherd of any release joins with either version.
+ */
+export const userDataFor = (
+  joinFile: JoinFile,
+  bundle: Bundle | null,
+  version: JoinFileVersion = 1,
+  hasAgent = false,
+): Redacted =>
+  userDataOf(withMemberAgent(version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle), hasAgent));
+
+/** For a member that runs workloads. Without an agent the text stays that of earlier releases. */
+export function withMemberAgent(config: CloudConfig, hasAgent: boolean): CloudConfig {
+  if (!hasAgent) return config;
+  const name = basename(paths.memberAgentUnit);
+  return {
+    write_files: [...config.write_files, { path: paths.memberAgentUnit, permissions: "0644", content: memberAgentUnit }],
+    runcmd: [...config.runcmd, ["systemctl", "enable", name], ["systemctl", "start", "--no-block", name]],
+  };
+}
+
+/** Version 2, for a machine whose aetherd is not known yet. */
+export const anyReleaseConfig = (joinFile: JoinFile, bundle: Bundle | null): CloudConfig =>
+  cloudConfig("any-release", paths.join, joinFileText(joinFile), bundle);
+
+export const userDataOf = (config: CloudConfig): Redacted => redact(head + ascii(JSON.stringify(config)) + "\n");
+
+export const cloudConfigFor = (joinFile: JoinFile, bundle: Bundle | null, version: JoinFileVersion): CloudConfig =>
+  cloudConfig(version, joinFileNames[version].path, joinFileText(joinFile, version), bundle);
+
+export interface AgentStart {
+  readonly name: string;
+  /** Members' addresses for agents. */
+  readonly join: readonly string[];
+  readonly token: Redacted;
+}
+
+/** Makes an agent, which joins by itself. */
+export function agentCloudConfig({ name, join, token }: AgentStart, bundle: Bundle | null): CloudConfig {
+  const environment = `AETHER_NODE_NAME=${name}\nAETHER_JOIN=${join.join(",")}\nAETHER_TOKEN=${reveal(token)}\n`;
+  return cloudConfig("agent", paths.agentEnvironment, environment, bundle);
+}
+
+function cloudConfig(as: StartAs, path: string, content: string, bundle: Bundle | null): CloudConfig {
+  const files = [
+    { path, permissions: "0600", content },
+    { path: paths.script, permissions: "0755", content: startScript(bundle, as) },
+    { path: paths.unit, permissions: "0644", content: unit(as === "agent" ? agentNodeOptions : daemonNodeOptions, as) },
+  ];
+  return { write_files: files, runcmd: [["sh", paths.script]] };
+}
+
+/** YAML reads fewer characters as they stand than JSON does. */
+const ascii = (json: string): string =>
+  json.replaceAll(/[^\n\x20-\x7e]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+const CloudConfig = Schema.Struct({
+  write_files: Schema.Array(Schema.Struct({ path: Schema.String, permissions: Schema.String, content: Schema.String })),
+  runcmd: Schema.Array(Schema.Array(Schema.String)),
+});
+/** What a machine does with its user data, of all that cloud-init can do. */
+export type CloudConfig = typeof CloudConfig.Type;
+const decode = Schema.decodeUnknownSync(CloudConfig, { onExcessProperty: "error" });
+
+/** Reads what {@link userDataFor} wrote. Throws on anything else; the error repeats none of the text. */
+export function readUserData(userData: Redacted): CloudConfig {
+  const text = reveal(userData);
+  if (!text.startsWith(head)) throw new Error("the user data is no cloud-config");
+  try {
+    return decode(JSON.parse(text.slice(head.length)));
+  } catch {
+    throw new Error("the user data is a cloud-config, but not one of Aether's");
+  }
+}

@@ -1,0 +1,165 @@
+/** One started controller: collects its wake-ups, runs one pass at a time, and repeats the wake-ups of passes that failed. */
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Clock } from "@aether/raft/internal/types";
+import type { EventStore } from "@aether/store/internal/types";
+import type { Log } from "../../base/process/log.ts";
+import { Alarm } from "./alarm.ts";
+import { BackOff } from "./back-off.ts";
+import { CommandWindow } from "./command-window.ts";
+import type { NodeController, Reconciler } from "./controller.ts";
+
+export interface WorkerParts {
+  /** This member's name: the actor of all commands. */
+  readonly node: string;
+  readonly store: Pick<EventStore, "world" | "submit">;
+  readonly timers: Clock;
+  /** Cluster time, in Unix milliseconds. */
+  readonly clock: { readonly now: () => number };
+  readonly log: Log;
+  /** Told what a controller threw, after it was logged. */
+  readonly onError?: (error: unknown) => void;
+}
+
+/** More changed things than this become a sweep. */
+export const changedMax = 10_000;
+const retryMs = [200, 10_000] as const;
+
+/** What a controller has not dealt with yet. */
+class Backlog {
+  readonly changed = new Set<string>();
+  sweep = false;
+
+  add(thing: string): void {
+    if (this.changed.size < changedMax) this.changed.add(thing);
+    else if (!this.changed.has(thing)) this.sweep = true;
+  }
+
+  merge(other: Backlog): void {
+    this.sweep ||= other.sweep;
+    for (const thing of other.changed) this.add(thing);
+  }
+}
+
+export class Worker {
+  readonly controller: NodeController;
+  readonly nouns: readonly string[];
+  readonly #p: WorkerParts;
+  readonly #reconciler: Reconciler;
+  readonly #window: CommandWindow;
+  readonly #alarms: Readonly<Record<"asked" | "pass" | "retry", Alarm>>;
+  readonly #backOff = new BackOff(...retryMs);
+  #backlog = new Backlog();
+  /** Of failed passes, until the retry. */
+  #failed: Backlog | null = null;
+  #woken = false;
+  /** A pass is scheduled or running. */
+  #busy = false;
+  #notBefore = -Infinity;
+  #active = true;
+
+  constructor(controller: NodeController, p: WorkerParts) {
+    this.controller = controller;
+    this.nouns = controller.watches === "log" ? [] : controller.watches;
+    this.#p = p;
+    const actor = { name: p.node, role: "member" } as const;
+    this.#window = new CommandWindow((command, done) => p.store.submit({ command, actor, request: null }, done));
+    this.#alarms = {
+      asked: new Alarm(p.timers, () => this.wake()),
+      pass: new Alarm(p.timers, () => void this.#pass()),
+      retry: new Alarm(p.timers, () => this.#retry()),
+    };
+    this.#reconciler = controller.start({
+      world: p.store.world,
+      isActive: () => this.#active,
+      wake: () => this.wake(),
+      wakeIn: (ms) => this.#alarms.asked.within(this.#active ? ms : Infinity),
+      submit: (command) => this.#window.submit(command),
+    });
+    this.sweep();
+  }
+
+  changed(thing: string): void {
+    this.#backlog.add(thing);
+    this.wake();
+  }
+
+  sweep(): void {
+    this.#backlog.sweep = true;
+    this.wake();
+  }
+
+  wake(): void {
+    this.#woken = true;
+    if (this.#busy || !this.#active) return;
+    this.#busy = true;
+    const waitMs = this.#notBefore - this.#p.timers.now();
+    if (waitMs > 0) this.#alarms.pass.within(waitMs);
+    else this.#p.timers.immediate(() => void this.#pass());
+  }
+
+  /** Takes effect at once; resolves when the controller's effects have ended. Never rejects. */
+  async stop(): Promise<void> {
+    this.#active = false;
+    this.#window.close();
+    for (const alarm of Object.values(this.#alarms)) alarm.clear();
+    try {
+      await this.#reconciler.stop?.();
+    } catch (error) {
+      this.#report(error);
+    }
+  }
+
+  async #pass(): Promise<void> {
+    if (!this.#active) return;
+    const { store, timers, clock } = this.#p;
+    const backlog = this.#backlog;
+    [this.#backlog, this.#woken] = [new Backlog(), false];
+    this.#notBefore = timers.now() + (this.controller.gapMs ?? 0);
+    try {
+      const now = clock.now();
+      const due = this.nouns.length === 0 ? [] : store.world.due(now).filter(({ noun }) => this.nouns.includes(noun));
+      const commands = await this.#reconciler.reconcile({ changed: backlog.changed, due, sweep: backlog.sweep }, now);
+      if (commands.length > 0 && !(await this.#submitAll(commands))) this.#keepForRetry(backlog);
+      else if (this.#failed === null) this.#backOff.done();
+    } catch (error) {
+      this.#report(error);
+      this.#keepForRetry(backlog);
+      // A refusal concerns one thing, so new wake-ups do not wait for its retry. An error may concern every pass.
+      this.#notBefore = Math.max(this.#notBefore, this.#backOff.until);
+    }
+    this.#busy = false;
+    if (this.#woken) this.wake();
+  }
+
+  /** Whether all were accepted. Logs one line however many were not. */
+  async #submitAll(commands: readonly Command[]): Promise<boolean> {
+    const answers = await Promise.all(commands.map((command) => this.#window.submit(command)));
+    const refused = answers.flatMap((answer, at) => (answer.ok ? [] : [{ ...answer.rejection, command: commands[at] }]));
+    if (refused[0] === undefined) return true;
+    const { command, reason, message } = refused[0];
+    const fields = { command: command?.type, id: command?.id, reason, message, refused: refused.length };
+    if (this.#active) this.#p.log.warn("command-refused", { ...fields, controller: this.controller.name });
+    return false;
+  }
+
+  #keepForRetry(backlog: Backlog): void {
+    if (!this.#active) return;
+    if (this.#failed !== null) return this.#failed.merge(backlog);
+    const now = this.#p.timers.now();
+    this.#failed = backlog;
+    this.#backOff.failed(now);
+    this.#alarms.retry.within(this.#backOff.until - now);
+  }
+
+  #retry(): void {
+    if (this.#failed !== null) this.#backlog.merge(this.#failed);
+    this.#failed = null;
+    this.wake();
+  }
+
+  #report(error: unknown): void {
+    const message = error instanceof Error ? error.message : String(error);
+    this.#p.log.error("controller-failed", { controller: this.controller.name, message });
+    this.#p.onError?.(error);
+  }
+}

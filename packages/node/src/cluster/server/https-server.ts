@@ -1,0 +1,192 @@
+/**
+ * The one HTTPS server of a node: API, command streams and peers share a port. Who is there is settled from the
+ * certificate at the handshake, before a byte of HTTP is parsed; who may do what is in route-policy.ts.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { createServer } from "node:https";
+import type { AddressInfo, Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import type { TLSSocket } from "node:tls";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { PeerIdentity } from "../../base/pki/certificate-identity.ts";
+import { guardServer, identityOf } from "../../base/pki/guard.ts";
+import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
+import { judge, type Matched } from "./route-policy.ts";
+import { ownConnections, type Connections } from "./connections.ts";
+import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
+
+export interface HttpsServerOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Each connection gets the certificate that it holds then. */
+  readonly tls: TlsMaterial;
+  /** Why a certificate of this cluster is refused all the same, or null. Default: none is. */
+  readonly refusalOf?: (who: PeerIdentity) => Rejection | null;
+  readonly clusterId: string;
+  /** Default: as many as the process's open files allow. */
+  readonly connections?: Connections;
+  /** A connection or request that was turned away. */
+  readonly onRefused: (what: string, identity: string, address: string) => void;
+  readonly onRequest: (req: IncomingMessage, res: ServerResponse, call: Call) => void;
+  readonly onUpgrade: (req: IncomingMessage, socket: Duplex, head: Buffer, call: Call) => void;
+}
+
+/** A request that the route policy has admitted. */
+export interface Call extends Matched {
+  readonly caller: Identity;
+  readonly url: URL;
+  readonly address: string;
+}
+
+export interface HttpsServer {
+  readonly port: number;
+  /** Ends the open connections of those who are refused by now. */
+  closeRefused(): void;
+  /** Stops listening and ends every connection. */
+  close(): Promise<void>;
+}
+
+const headersTimeoutMs = 10_000;
+const requestTimeoutMs = 30_000;
+const idleTimeoutMs = 30_000;
+/** How long somebody who is refused may take to ask, and to read why. */
+const refusedMs = 2_000;
+const headerBytesMax = 16 * 1024;
+
+/** Listens. Rejects when the address cannot be had. */
+export async function openHttpsServer(options: HttpsServerOptions): Promise<HttpsServer> {
+  const o = { ...options, connections: options.connections ?? ownConnections(() => undefined) };
+  const server = createServer({
+    ...serverTls(o.tls),
+    maxHeaderSize: headerBytesMax,
+    headersTimeout: headersTimeoutMs,
+    requestTimeout: requestTimeoutMs,
+    keepAliveTimeout: idleTimeoutMs,
+    connectionsCheckingInterval: 5_000,
+  });
+  const hasChanged = watchMaterial(o.tls);
+  server.prependListener("connection", () => hasChanged() && server.setSecureContext(serverTls(o.tls)));
+  const sockets = new Set<TLSSocket>();
+  server.on("secureConnection", (socket: TLSSocket) => {
+    o.connections.greeted(socket, identityOf(socket).role);
+    sockets.add(socket);
+    o.tls.connections?.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+  });
+  guardServer(server, {
+    clusterId: o.clusterId,
+    isRevoked: () => false,
+    admits: (who, socket) => admitConnection(o, who, socket),
+    onRefused: (r) => o.onRefused(`connect: ${r.why}`, "", plainAddress(r.address)),
+  });
+  server.on("connection", (raw: Socket) => o.connections.arrived(raw));
+  server.on("clientError", (_error, socket) => socket.destroy());
+  server.on("request", (req, res) => {
+    res.once("close", o.connections.uses(req.socket));
+    admit(o, req, (call) => o.onRequest(req, res, call), refuserOf(res));
+  });
+  server.on("upgrade", (req, socket, head) => {
+    socket.on("error", () => socket.destroy());
+    o.connections.uses(req.socket);
+    admit(
+      o,
+      req,
+      (call) => o.onUpgrade(req, socket, head, call),
+      (r) => refuseUpgrade(socket, r),
+    );
+  });
+  await new Promise<void>((resolve, fail) => {
+    server.once("error", fail);
+    server.listen({ host: o.host, port: o.port }, () => {
+      server.off("error", fail);
+      resolve();
+    });
+  });
+  return {
+    port: (server.address() as AddressInfo).port,
+    closeRefused: () => {
+      for (const socket of sockets) if (o.refusalOf?.(identityOf(socket))) socket.destroy();
+    },
+    close: () =>
+      new Promise((resolve) => {
+        server.close(() => resolve());
+        for (const socket of sockets) socket.destroy();
+      }),
+  };
+}
+
+/** A revoked person is told so, whatever they send: none of it is parsed. */
+function admitConnection(o: HttpsServerOptions, who: PeerIdentity, socket: TLSSocket): boolean {
+  const refusal = o.refusalOf?.(who) ?? null;
+  if (refusal === null) return true;
+  o.onRefused("connect: revoked", `${who.role}:${who.name}`, plainAddress(socket.remoteAddress ?? ""));
+  socket.on("error", () => socket.destroy());
+  socket.once("data", () => refuseUpgrade(socket, refusal));
+  setTimeout(() => socket.destroy(), refusedMs).unref();
+  return false;
+}
+
+type Refuser = (r: ReturnType<typeof reject>, headers?: Record<string, string>) => void;
+
+function admit(
+  o: HttpsServerOptions & { readonly connections: Connections },
+  req: IncomingMessage,
+  enter: (call: Call) => void,
+  refuse: Refuser,
+): void {
+  if (o.connections.isTurnedAway(req.socket)) {
+    const message = `this member has ${o.connections.clientsMax} connections of clients, all in use, and takes no more`;
+    return refuse(reject("overloaded", message, "ask another member, or close connections that are not needed"));
+  }
+  const { name, role } = identityOf(req.socket);
+  const call = admitCaller(req, { name, role }, o.onRefused);
+  if ("rejected" in call) refuse(call, call.allow === undefined ? undefined : { allow: call.allow });
+  else enter(call);
+}
+
+/** Applies the route policy to a request whose caller is known. `allow`: the methods that its path takes. */
+export function admitCaller(
+  req: IncomingMessage,
+  caller: Identity,
+  onRefused: HttpsServerOptions["onRefused"],
+): Call | (Rejection & { readonly allow?: string }) {
+  const url = parseUrl(req.url ?? "/");
+  if (url === null) return reject("invalid", "the request's path is not a path", "");
+  const method = req.method ?? "GET";
+  const address = plainAddress(req.socket.remoteAddress ?? "");
+  const verdict = judge(caller.role, method, url.pathname, tenantOf(caller));
+  if (verdict.v === "open") return { caller, url, route: verdict.route, door: verdict.route, address };
+  if (verdict.v === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
+  if (verdict.v === "noSuchMethod") {
+    const allow = verdict.allowed.join(", ");
+    return { ...reject("invalid", `${method} is not possible on ${url.pathname}`, `it takes ${allow}`), allow };
+  }
+  onRefused(`${method} ${verdict.route.path}`, `${caller.role}:${caller.name}`, address);
+  if (tenantOf(caller) !== undefined && verdict.route.tenants === undefined)
+    return reject(
+      "forbidden",
+      `the people of tenant ${tenantOf(caller)} may not ${method} ${url.pathname}`,
+      "ask an operator of the cluster",
+    );
+  const who = `a certificate of role ${caller.role}`;
+  const hint = `it takes one of role ${verdict.route.roles.join(" or ")}${verdict.route.roles.includes("operator") ? ": ask an operator" : ""}`;
+  return reject("forbidden", `${who} may not ${method} ${url.pathname}`, hint);
+}
+
+function parseUrl(raw: string): URL | null {
+  try {
+    return new URL(raw, "https://node");
+  } catch {
+    return null;
+  }
+}
+
+const refuserOf =
+  (res: ServerResponse): Refuser =>
+  (r, headers) =>
+    sendProblem(res, r, undefined, { connection: "close", ...headers });
+
+/** IPv4 as people write it, also when it came in over an IPv6 listener. */
+const plainAddress = (address: string): string => address.replace(/^::ffff:/, "");

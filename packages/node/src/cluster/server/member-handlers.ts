@@ -1,0 +1,59 @@
+/** Handlers of what an operator asks of one member for itself. */
+import { memberRoutes } from "@aether/core/internal/api/member-routes";
+import { clusterRoutes, type BootstrapRequest } from "@aether/core/internal/cluster/cluster/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { OperationDeps } from "../gateway/operations.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
+import { beginOwnDisruption, restartMs } from "../upgrade/own-disruption.ts";
+import { spareRefusal } from "../upgrade/spare.ts";
+import type { MemberConfiguration } from "../configuration/member-configuration.ts";
+import { exitCodes, type ExitCode } from "../../base/process/exit-codes.ts";
+import { startedAt } from "../../base/process/usage.ts";
+import { handle, type Handler } from "./handler.ts";
+
+export interface MemberParts {
+  readonly settings: Pick<MemberConfiguration, "setToken">;
+  readonly bootstrap: (request: typeof BootstrapRequest.Type) => Promise<{ member: number; created: boolean } | Rejection>;
+  /** 0 while no member runs. */
+  readonly applied: () => number;
+  /** Undefined while no member runs. `statuses`: its own, then those of the others that answer. */
+  readonly running?: (OperationDeps & { readonly statuses: () => Promise<readonly [PeerStatus, ...PeerStatus[]]> }) | undefined;
+  readonly end: (code: ExitCode, why: string) => Promise<void>;
+}
+
+/** The answer is on its way by then. */
+const endAfterMs = 50;
+
+export const memberHandlers: readonly Handler<MemberParts>[] = [
+  handle(memberRoutes.routes.backupToken, (d, { payload }) => keepToken(d, payload.token, payload.remote)),
+  handle(memberRoutes.routes.restart, async (d, { caller }) => {
+    // A daemon that takes no part yet is in no quorum.
+    // The rows learn of a death only after seconds, so the peers are asked too.
+    const begun =
+      d.running &&
+      (spareRefusal(await d.running.statuses()) ?? (await beginOwnDisruption(d.running, caller, "restart", restartMs)));
+    return begun !== undefined && "rejected" in begun ? begun : restartAfterAnswer(d, "an operator asked for a restart");
+  }),
+  handle(clusterRoutes.routes.bootstrap, async (d, { payload }) => {
+    const done = await d.bootstrap(payload);
+    return "rejected" in done ? done : { ...done, index: d.applied() };
+  }),
+];
+
+export function restartAfterAnswer(d: Pick<MemberParts, "end">, why: string): { readonly started: number } {
+  setTimeout(() => void d.end(exitCodes.restart, why), endAfterMs);
+  return { started: startedAt };
+}
+
+async function keepToken(
+  d: MemberParts,
+  token: string | null,
+  remote?: string,
+): Promise<{ readonly changed: boolean } | Rejection> {
+  try {
+    return { changed: await d.settings.setToken(token, remote) };
+  } catch (error) {
+    const message = `the token cannot be written: ${error instanceof Error ? error.message : String(error)}`;
+    return reject("not_ready", message, "look at the folder of this member's configuration");
+  }
+}

@@ -1,0 +1,78 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import { roles } from "@aether/core/internal/kernel/event";
+import { fillPath } from "@aether/core/internal/kernel/route";
+import { judge } from "./route-policy.ts";
+
+const released = readFileSync(new URL("../../../../../fixtures/api/roles-0.2.0.txt", import.meta.url), "utf8")
+  .trim()
+  .split("\n");
+
+describe("role × route", () => {
+  it("is as version 0.2.0 had it, for its routes", () => {
+    const today = released.map((line) => {
+      const [method = "", path = ""] = line.split(" ");
+      const example = fillPath(path, (_name, isRest) => (isRest ? "a/b" : "n1"));
+      const admitted = roles.filter((role) => judge(role, method, example).v === "open").toSorted();
+      const verdict = judge("member", method, example);
+      return `${method} ${path} ${admitted.join(",")}${"route" in verdict && verdict.route.always === true ? " always" : ""}`;
+    });
+    expect(today).toEqual(released);
+  });
+
+  it("gives a viewer nothing but reads, renewal, logout and links, an agent nothing but health, and peers' routes to members alone", () => {
+    for (const route of allRoutes) {
+      const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
+      expect(may).not.toMatch(
+        /^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout|dashboard\/links):).*: .*viewer/,
+      );
+      expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
+      expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
+    }
+  });
+
+  it("gives a tenant's people these routes and no others", () => {
+    const open = (role: "operator" | "viewer"): string =>
+      routeGroups
+        .flatMap(({ name, routes }) => {
+          const keys = Object.entries(routes).flatMap(([key, { method, path }]) =>
+            judge(
+              role,
+              method,
+              fillPath(path, () => "x"),
+              "shop",
+            ).v === "open"
+              ? key
+              : [],
+          );
+          return keys.length === 0 ? [] : `${name}: ${keys.join(" ")}`;
+        })
+        .join("; ");
+    expect(open("viewer")).toBe(
+      "cluster: level; operators: renew; rotation: certificate; access: logs; artifacts: list get copies; " +
+        "workloads: list usage get volumes; tenants: list get; " +
+        "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
+        "entrances: list; routings: list; tls: list; " +
+        "applications: list get; scaling: get model; deployments: list get traffic; log: history auction",
+    );
+    expect(open("operator")).toBe(
+      "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
+        "workloads: list usage get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
+        "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
+        "entrances: list; routings: list; tls: list; " +
+        "applications: deploy list get scale revert remove; scaling: get model; " +
+        "deployments: list get traffic promote pause resume rollback complete; " +
+        "log: history auction",
+    );
+  });
+
+  it("has no route for a path or a method that nobody named", () => {
+    expect(judge("operator", "GET", "/v1/riddles")).toEqual({ v: "noSuchPath" });
+    expect(judge("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ v: "noSuchPath" });
+    expect(judge("operator", "DELETE", "/v1/nodes/n1")).toEqual({ v: "noSuchMethod", allowed: ["GET"] });
+    expect(judge("operator", "GET", "/v1/peer/append").v).toBe("forbidden");
+    expect(judge("member", "PUT", "/v1/settings/a/b").v).toBe("forbidden");
+    expect(judge("operator", "PUT", "/v1/settings/a/b").v).toBe("open");
+  });
+});

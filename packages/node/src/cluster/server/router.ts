@@ -1,0 +1,64 @@
+/** Hands each request that the route policy has admitted to the handler of its route. */
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { RouteGroup, RoutePolicy } from "@aether/core/internal/kernel/route";
+import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
+import { openApiServer } from "./api-server.ts";
+import { handlerFaults, isRefusal, type Handler, type RawRequest, type SocketRequest } from "./handler.ts";
+import type { Call, HttpsServerOptions } from "./https-server.ts";
+
+export interface RouterParts {
+  readonly groups: readonly RouteGroup[];
+  readonly handlers: readonly Handler<void>[];
+  /** The applied index, or why no member serves this call. */
+  readonly applied: (call?: Call) => number | Rejection;
+  /** A raw handler has thrown. Its connection is closed. */
+  readonly onError: (route: RoutePolicy, error: unknown) => void;
+}
+
+export interface Router extends Pick<HttpsServerOptions, "onRequest" | "onUpgrade"> {
+  close(): Promise<void>;
+}
+
+/** Rejects unless each route has its handler. */
+export async function openRouter({ groups, handlers, applied, onError }: RouterParts): Promise<Router> {
+  const faults = handlerFaults(groups, handlers);
+  if (faults.length > 0) throw new Error(faults.join("; "));
+  const byRoute = new Map<RoutePolicy, Handler<void>>(handlers.map((handler) => [handler.route, handler]));
+  const index = (): number | undefined => {
+    const at = applied();
+    return typeof at === "number" ? at : undefined;
+  };
+  const api = await openApiServer(groups, byRoute, index);
+  const serve = async (
+    handler: Handler<void>,
+    request: RawRequest | SocketRequest,
+    refuse: (r: Rejection) => void,
+  ): Promise<void> => {
+    try {
+      const outcome = await handler.serve(undefined, request as never);
+      if (isRefusal(outcome)) refuse(outcome);
+    } catch (error) {
+      request.req.socket.destroy();
+      onError(handler.route, error);
+    }
+  };
+  return {
+    onRequest: (req, res, call) => {
+      const at = applied(call);
+      if (typeof at === "number") res.setHeader("aether-index", at);
+      else if (call.route.always !== true) return sendProblem(res, at);
+      const handler = byRoute.get(call.route);
+      if (handler?.kind === "decoded") return api.handle(req, res, call);
+      if (handler?.kind === "raw") return void serve(handler, { req, res, call }, (r) => sendProblem(res, r, index()));
+      sendProblem(res, reject("not_found", `${call.route.path} is a websocket`, "connect with a websocket client"));
+    },
+    onUpgrade: (req, socket, head, call) => {
+      const at = applied(call);
+      if (typeof at !== "number" && call.route.always !== true) return refuseUpgrade(socket, at);
+      const handler = byRoute.get(call.route);
+      if (handler?.kind === "websocket") return void serve(handler, { req, socket, head, call }, (r) => refuseUpgrade(socket, r));
+      refuseUpgrade(socket, reject("invalid", `${call.route.path} is not a websocket`, "ask without the header Upgrade"));
+    },
+    close: () => api.close(),
+  };
+}

@@ -1,0 +1,144 @@
+/** What a running daemon does with releases: it receives, stages and activates them, one thing at a time. */
+import { rm } from "node:fs/promises";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { MemberRelease, Release } from "@aether/core/internal/cluster/upgrade/release";
+import { levelFault } from "@aether/core/internal/cluster/upgrade/versions";
+import type { Log } from "../../base/process/log.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
+import { sha256Of } from "./archive.ts";
+import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./folder.ts";
+import { ownProgram } from "./program.ts";
+import { spareRefusal } from "./spare.ts";
+import { preserve, stageBundle } from "./staging.ts";
+import { isOnTrial } from "./trial-process.ts";
+import { lackOfRoom, receivePart, uploadFile, type Part } from "./upload.ts";
+
+export class MemberReleases {
+  readonly folder: ReleaseFolder;
+  readonly running: Release = ownProgram().release;
+  readonly #log: Log;
+  #selection: Selection = nothingSelected;
+  #staged: readonly Release[] = [];
+  #upgrading = isOnTrial();
+  #hasFollowed = false;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(dataDir: string, log: Log) {
+    this.folder = new ReleaseFolder(dataDir);
+    this.#log = log;
+  }
+
+  async load(): Promise<void> {
+    this.#selection = await this.folder.selection();
+    this.#staged = await this.folder.list();
+  }
+
+  status(): MemberRelease {
+    const { previous, failed } = this.#selection;
+    const uptimeMs = Math.round(performance.now());
+    return { running: this.running, staged: this.#staged, previous, upgrading: this.#upgrading, failed, uptimeMs };
+  }
+
+  notes(): Pick<PeerStatus, "uptimeMs" | "upgrading" | "selected"> {
+    const { id, platform } = this.running;
+    const { uptimeMs, upgrading } = this.status();
+    return { uptimeMs, upgrading, ...(this.#selection.current === id ? { selected: { id, platform } } : {}) };
+  }
+
+  /**
+   * A member whose installation happens to be the release that others were upgraded to selects it too, once: otherwise the next package
+   * would change it without a trial.
+   */
+  heard(others: readonly Pick<PeerStatus, "selected">[]): void {
+    if (this.#hasFollowed || this.#selection.current !== null || !others.some(({ selected }) => selected?.id === this.running.id))
+      return;
+    this.#hasFollowed = true;
+    void this.#inTurn(async () => {
+      const full = await lackOfRoom(this.folder);
+      if (full !== null) return full;
+      await this.folder.select({ ...this.#selection, current: await this.#preserveRunning() });
+      await this.load();
+      return null;
+    }).then((refusal) => refusal !== null && this.#log.warn("release-not-selected", { why: refusal.message }));
+  }
+
+  /** Whether the folder has the release now. The running one is copied there when somebody asks for it. */
+  async holds(id: string): Promise<boolean> {
+    if (id === this.running.id && (await this.folder.find(id)) === null)
+      await this.#inTurn(async () => (await lackOfRoom(this.folder)) ?? this.#preserveRunning());
+    return (await this.folder.find(id)) !== null;
+  }
+
+  receive(part: Part): Promise<{ readonly received: number } | Rejection> {
+    return this.#inTurn(() => receivePart(this.folder, part));
+  }
+
+  /** Of the bundle that was received. */
+  stage(id: string, sha256: string): Promise<Release | Rejection> {
+    return this.#inTurn(async () => {
+      const archive = uploadFile(this.folder, sha256);
+      try {
+        const isWhole = (await this.folder.find(id)) !== null || (await sha256Of(archive).catch(() => "")) === sha256;
+        if (!isWhole) return reject("conflict", "the bundle has not arrived whole", "run this again: it is sent anew");
+        const release = await stageBundle(this.folder, archive, id);
+        await this.#preserveRunning(release);
+        await this.folder.keepOnly([id, this.running.id, this.#selection.current, this.#selection.previous]);
+        await this.load();
+        this.#log.info("release-staged", { release: id });
+        return release;
+      } finally {
+        await rm(archive, { force: true });
+      }
+    });
+  }
+
+  /** Null when the trial is on disk: the caller restarts the daemon. `gather` gives this member's peer status, then the others'. */
+  activate(
+    trial: Omit<Trial, "supervisor">,
+    gather: () => Promise<readonly [PeerStatus, ...PeerStatus[]]>,
+  ): Promise<Rejection | null> {
+    return this.#inTurn(async () => {
+      if (trial.id === this.running.id) return reject("stale", `${trial.id} runs here already`, "");
+      const release = await this.folder.find(trial.id);
+      if (release === null)
+        return reject("not_found", `${trial.id} is not staged here`, "run the upgrade again: it is sent anew");
+      const current = await this.#preserveRunning(release);
+      // Said before the others are asked: of two members that do this at once, at least one sees the other.
+      this.#upgrading = true;
+      let isActivated = false;
+      try {
+        const refusal = judgeActivation(release, await gather());
+        if (refusal !== null) return refusal;
+        await this.folder.select({ ...this.#selection, current, failed: null, trial: { ...trial, supervisor: null } });
+        isActivated = true;
+        return null;
+      } finally {
+        this.#upgrading = isActivated;
+      }
+    });
+  }
+
+  /** The id to go back to. A daemon that runs from its sources goes back to them. */
+  async #preserveRunning(staged?: Release): Promise<string | null> {
+    const { files } = ownProgram();
+    return files === null ? null : (await preserve(this.folder, this.running, files, staged)).id;
+  }
+
+  /** A failing disk or bundle is an answer: the member goes on as it is. */
+  #inTurn<A>(work: () => Promise<A | Rejection>): Promise<A | Rejection> {
+    const done = this.#queue
+      .then(() => (this.#upgrading ? reject("not_ready", "this member is being upgraded", "try again in a moment") : work()))
+      .catch((error: Error) => reject("conflict", error.message, "this member runs as before"));
+    this.#queue = done;
+    return done;
+  }
+}
+
+export function judgeActivation(release: Release, [own, ...others]: readonly [PeerStatus, ...PeerStatus[]]): Rejection | null {
+  const fault = levelFault(release, own.clusterLevel ?? 1);
+  if (fault !== null) return reject("feature_level", fault.message, fault.hint);
+  const busy = others.find(({ upgrading }) => upgrading === true);
+  if (busy !== undefined)
+    return reject("not_ready", `${busy.node} is being upgraded`, "one member at a time: try again in a moment");
+  return spareRefusal([own, ...others]);
+}

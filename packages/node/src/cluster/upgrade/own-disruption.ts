@@ -1,0 +1,60 @@
+/** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/disruptions.md). */
+import { setTimeout as sleep } from "node:timers/promises";
+import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/internal/cluster/disruption/commands";
+import { budgetId, disruptionOf, disruptions, hasBudget } from "@aether/core/internal/cluster/disruption/state";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import type { Gateway } from "../gateway/gateway.ts";
+import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
+import { startedAt } from "../../base/process/usage.ts";
+import type { NodeController } from "../runner/controller.ts";
+import { isOnTrial } from "./trial-process.ts";
+
+/** For one start, with the replay of a long log. */
+export const restartMs = 120_000;
+/** Commands of earlier releases ask for the next restart as soon as the last member answers, give up after 2 s, and do not ask again. */
+const patienceMs = 1_500;
+const askMs = 5_000;
+
+/** The index that names the disruption, null where the cluster records none, or why this member may not go down now. */
+export async function beginOwnDisruption(
+  d: OperationDeps,
+  caller: Identity,
+  purpose: "restart" | "upgrade",
+  forMs: number,
+): Promise<{ readonly index: number | null } | Rejection> {
+  if (!hasBudget(d.store.world)) return { index: null };
+  const command = BeginDisruption.of(budgetId, {
+    purpose,
+    node: d.node,
+    forMs: Math.min(forMs, disruptionMsMax),
+    process: startedAt,
+  });
+  for (const until = performance.now() + patienceMs; ; await sleep(200)) {
+    const answer = await submitCommand(d, { caller, requestKey: null, ifMatch: null }, command);
+    if (!("rejected" in answer)) return { index: answer.index };
+    if (answer.reason !== "quorum_at_risk" || performance.now() >= until) return answer;
+  }
+}
+
+export async function endOwnDisruption(d: { readonly gateway: Gateway; readonly node: string }, index: number): Promise<void> {
+  const command = EndDisruption.of(budgetId, { index });
+  await d.gateway.settle({ command, actor: { name: d.node, role: "member" }, request: null }, askMs);
+}
+
+export const returnController = (d: { readonly gateway: Gateway; readonly node: string }): NodeController => ({
+  name: "own-disruption",
+  watches: [disruptions.name],
+  runsOn: "member",
+  start: ({ world, wakeIn }) => ({
+    async reconcile() {
+      const row = disruptionOf(world);
+      // A member on trial restarts once more.
+      if (row?.node !== d.node || row.process === undefined || row.process === startedAt || isOnTrial()) return [];
+      wakeIn(500);
+      // The read proves that it has caught up, and counts for the quorum again.
+      if (typeof (await d.gateway.barrier(askMs)) === "number") await endOwnDisruption(d, row.index);
+      return [];
+    },
+  }),
+});

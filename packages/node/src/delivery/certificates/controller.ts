@@ -1,0 +1,194 @@
+/** The leader obtains and renews the certificates of hosts, once for all entrances. Keys leave it only as sealed secrets. */
+import { generateKeyPairSync } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  acmeId,
+  FailCertificate,
+  PublishChallenge,
+  RecordAcmeAccount,
+  RecordCertificate,
+} from "@aether/core/internal/delivery/certificate/commands";
+import { hostCharsMax } from "@aether/core/internal/delivery/certificate/decide";
+import {
+  acmeAccountPath,
+  acmeServers,
+  certificates,
+  renewalAt,
+  type CertificateRow,
+} from "@aether/core/internal/delivery/certificate/state";
+import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
+import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { sealedAt, secrets } from "@aether/core/internal/workloads/secret/state";
+import { normalPem } from "../../agent/delivery/ingress/pem.ts";
+import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import type { Keyring } from "../../workloads/secrets/keyring.ts";
+import { seal, unseal } from "../../workloads/secrets/seal.ts";
+import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
+import type { AcmeRefused } from "./acme.ts";
+
+export interface CertificatePorts {
+  readonly keyring: Keyring;
+  readonly authority: () => Promise<Pick<ClusterCa, "issueEdge">>;
+  readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+}
+
+const atOnce = 4;
+const clusterDays = 90;
+const [orderMs, publishMs, lookMs] = [180_000, 20_000, 3_600_000];
+/** After any attempt, so that an issuer of very short certificates is not asked without pause. */
+const restMs = 1_000;
+/** Between two questions for the time of a renewal: what Let's Encrypt's Retry-After says. */
+const adviceMs = 6 * 3_600_000;
+
+interface Advice {
+  /** Of the certificate that it is about. */
+  readonly revision: number;
+  readonly askAt: number;
+  readonly renewAt: number | undefined;
+}
+
+export const certificateIssuer = (p: CertificatePorts): NodeController => ({
+  name: "issue-certificates",
+  watches: [certificates.name, acmeServers.name, secrets.name],
+  start: (context) => new Issuer(p, context),
+});
+
+class Issuer implements Reconciler {
+  readonly #p: CertificatePorts;
+  readonly #context: ControllerContext;
+  readonly #stopping = new AbortController();
+  /** By host. */
+  readonly #running = new Map<string, Promise<void>>();
+  /** By host. A new leader asks anew. */
+  readonly #advice = new Map<string, Advice>();
+
+  constructor(p: CertificatePorts, context: ControllerContext) {
+    this.#p = p;
+    this.#context = context;
+  }
+
+  async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
+    const { world, wake, wakeIn } = this.#context;
+    for (const host of this.#advice.keys()) if (world.get(certificates, host) === undefined) this.#advice.delete(host);
+    if (world.count(certificates) === 0) return [];
+    const keyId = (await this.#p.keyring())[0].id;
+    const issuers = { cluster: `cluster ${keyId}`, acme: world.get(acmeServers, acmeId)?.row.directory ?? "" };
+    for (const { id: host, row } of world.all(certificates)) {
+      const { source } = row;
+      if (source === "secret" || this.#running.has(host)) continue;
+      const advice = this.#adviceFor(host, row);
+      const renewAt = renewalAt(row, issuers[source], advice.renewAt);
+      const waitMs = Math.min(renewAt, row.issued?.issuer === issuers.acme ? advice.askAt : Infinity) - now;
+      if (waitMs > 0) wakeIn(Math.min(waitMs, lookMs));
+      if (waitMs > 0 || this.#running.size >= atOnce) continue;
+      const work = renewAt <= now ? this.#attempt(host, { ...row, source }, issuers[source]) : this.#askAdvice(host, row, now);
+      const attempt = work.finally(() => {
+        this.#running.delete(host);
+        wake();
+      });
+      this.#running.set(host, attempt);
+    }
+    return [];
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.all(this.#running.values());
+  }
+
+  #adviceFor(host: string, { revision, issued }: CertificateRow): Advice {
+    const known = this.#advice.get(host);
+    return known?.revision === revision ? known : { revision, askAt: (issued?.notBefore ?? 0) + adviceMs, renewAt: undefined };
+  }
+
+  /** A failure is not recorded: the last advice stands, and the last third is the fallback. */
+  async #askAdvice(host: string, row: CertificateRow, now: number): Promise<void> {
+    const ask = async () => {
+      const [server, id] = [this.#context.world.get(acmeServers, acmeId)?.row, await this.#certificateId(row.secret)];
+      const { fetchRenewalTime } = await import("./renewal-advice.ts");
+      return server === undefined || id === undefined ? undefined : fetchRenewalTime(server, id, this.#stopping.signal);
+    };
+    const renewAt = await ask().catch(() => this.#adviceFor(host, row).renewAt);
+    this.#advice.set(host, { revision: row.revision, askAt: now + adviceMs, renewAt });
+  }
+
+  async #certificateId(secret: string): Promise<string | undefined> {
+    const [{ certificateIdOf }, pem] = await Promise.all([import("./renewal-advice.ts"), this.#read(secret)]);
+    return pem === undefined ? undefined : certificateIdOf(pem).catch(() => undefined);
+  }
+
+  async #attempt(
+    host: string,
+    { source, secret, issued }: CertificateRow & { readonly source: "cluster" | "acme" },
+    issuer: string,
+  ): Promise<void> {
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(orderMs)]);
+    try {
+      if (host.length > hostCharsMax) throw new Error(`the host has more than ${hostCharsMax} characters`);
+      const replaces = source === "acme" && issued?.issuer === issuer ? await this.#certificateId(secret) : undefined;
+      const pem = normalPem(source === "acme" ? await this.#fromAcme(host, replaces, signal) : await this.#fromCluster(host));
+      if ("fault" in pem) throw new Error(`what was issued is unusable: ${pem.fault}`);
+      const [notBefore, notAfter] = [Date.parse(pem.leaf.validFrom), Date.parse(pem.leaf.validTo)];
+      const sealed = seal((await this.#p.keyring())[0], secret, Buffer.from(pem.chain + pem.key));
+      await this.#submit(RecordCertificate.of(host, { source, issuer, notBefore, notAfter, sealed }));
+    } catch (error) {
+      const message = signal.aborted ? "the issuer has not finished in time" : (error as Error).message;
+      const { retryAfterMs = 0 } = error as Partial<AcmeRefused>;
+      await this.#context.submit(FailCertificate.of(host, { issuer, message, ...(retryAfterMs > 0 && { retryAfterMs }) }));
+    }
+    await sleep(restMs, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
+  }
+
+  async #fromCluster(host: string): Promise<string> {
+    const { certificate, key } = await (await this.#p.authority()).issueEdge([host], clusterDays);
+    return `${certificate}\n${key}`;
+  }
+
+  async #fromAcme(host: string, replaces: string | undefined, signal: AbortSignal): Promise<string> {
+    const server = this.#context.world.get(acmeServers, acmeId)?.row;
+    if (server === undefined) throw new Error("no ACME server is named; see: aether tls acme --help");
+    const [{ obtainCertificate }, accountKey] = await Promise.all([import("./acme.ts"), this.#accountKey()]);
+    const publish = async (challenge: { readonly token: string; readonly answer: string }): Promise<void> => {
+      await this.#submit(PublishChallenge.of(host, { challenge }));
+      await this.#awaitEntrances(challenge.token, signal);
+    };
+    return obtainCertificate({ server, accountKey, host, replaces, publish, signal });
+  }
+
+  /** The server may come through any of them. */
+  async #awaitEntrances(token: string, signal: AbortSignal): Promise<void> {
+    for (const end = performance.now() + publishMs; ; await sleep(200, undefined, { signal })) {
+      const names = shownEntrances(this.#context.world).flatMap(({ node, state }) => (state === "serving" ? [node] : []));
+      const replies =
+        names.length === 0 ? [] : await this.#p.askAgents({ names, topic: challengeTopic, body: token, withinMs: 2_000 });
+      const late = names.filter((node) => !replies.some(({ name, body }) => name === node && body === true));
+      if (names.length > 0 && late.length === 0) return;
+      if (performance.now() >= end)
+        throw new Error(names.length === 0 ? "no entrance serves" : `${late.join(", ")} did not take the challenge`);
+    }
+  }
+
+  async #accountKey(): Promise<string> {
+    const [{ world }, keys] = [this.#context, await this.#p.keyring()];
+    if (sealedAt(world, acmeAccountPath) === undefined) {
+      const pem = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" });
+      await this.#submit(RecordAcmeAccount.of(acmeId, { sealed: seal(keys[0], acmeAccountPath, Buffer.from(pem)) }));
+    }
+    const value = await this.#read(acmeAccountPath);
+    if (!value) throw new Error(`the account's key cannot be read; for a new account: aether secret remove ${acmeAccountPath}`);
+    return value;
+  }
+
+  async #read(path: string): Promise<string | undefined> {
+    const [keys, sealed] = [await this.#p.keyring(), sealedAt(this.#context.world, path)];
+    const key = keys.find(({ id }) => id === sealed?.keyId);
+    return (sealed && key && unseal(key, path, sealed))?.toString();
+  }
+
+  async #submit(command: Command): Promise<void> {
+    const answer = await this.#context.submit(command);
+    if (!answer.ok) throw new Error(answer.rejection.message);
+  }
+}

@@ -1,0 +1,27 @@
+/** The live figures of a deployment, which are in no row. */
+import { deploymentRoutes } from "@aether/core/internal/delivery/application/routes";
+import { noDeployment, visibleDeployment } from "@aether/core/internal/delivery/application/steering-rules";
+import { limitsOf } from "@aether/core/internal/delivery/application/verdict-rules";
+import { judge } from "@aether/core/internal/delivery/deployment/judge";
+import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";
+import { readPoint } from "../../cluster/gateway/operations.ts";
+import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
+import type { WorldParts } from "../../cluster/server/declared-handlers.ts";
+import { handle, type Handler } from "../../cluster/server/handler.ts";
+
+export const deploymentHandlers: readonly Handler<WorldParts & AgentParts>[] = [
+  handle(deploymentRoutes.routes.traffic, async (d, { params: { id }, caller }) => {
+    const at = await readPoint(d, "linearizable");
+    if (typeof at !== "number") return at;
+    const { world } = d.store;
+    const deployment = visibleDeployment(world, caller, id);
+    if (deployment === undefined) return noDeployment(id);
+    if (deployment.row.stage?.baseline == null) return { judgement: null };
+    const meter = new StageMeter(world, deployment);
+    const [readings = []] = await readStages(world, (question) => d.agents.ask(question), [deployment]);
+    const { stable, candidate } = meter.advance(readings);
+    return {
+      judgement: isEvidence(world, deployment, readings) ? judge(stable, candidate, limitsOf(deployment.row, Date.now())) : null,
+    };
+  }),
+];

@@ -1,0 +1,84 @@
+/** The leader's controller of services: it finds those that a change concerns, and has their next step taken. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { ReconcileService } from "@aether/core/internal/delivery/application/commands";
+import { planService } from "@aether/core/internal/delivery/application/plan";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { generations } from "@aether/core/internal/cluster/generation/state";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import { placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
+import { nodeClasses } from "@aether/core/internal/metal/objects/state";
+import { pools } from "@aether/core/internal/workloads/pool/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import type { NodeController } from "../../cluster/runner/controller.ts";
+
+export const serviceController: NodeController = {
+  name: "services",
+  watches: [
+    services,
+    deployments,
+    routings,
+    workloads,
+    placements,
+    agents,
+    fences,
+    entrances,
+    generations,
+    pools,
+    nodeClasses,
+  ].map(({ name }) => name),
+  // Each change of a routing goes to every entrance whole, so receipts that come together share one.
+  gapMs: 10,
+  start({ world, wakeIn }) {
+    const againAt = new Map<string, number>();
+    return {
+      reconcile(wakeup, now) {
+        const due = [...againAt].flatMap(([name, at]) => (at <= now ? [name] : []));
+        const commands = [...new Set([...concerned(world, wakeup), ...due])].toSorted().flatMap((name) => {
+          const service = world.get(services, name);
+          const plan = service === undefined ? { events: [], againAt: Infinity } : planService(world, service, now);
+          // A command that finds nothing to do changes no row, and so wakes nobody.
+          const at = plan.events.length > 0 ? now + recheckMs : plan.againAt;
+          if (at === Infinity) againAt.delete(name);
+          else againAt.set(name, at);
+          return plan.events.length > 0 ? [ReconcileService.of(name, {})] : [];
+        });
+        if (againAt.size > 0) wakeIn(Math.min(...againAt.values()) - now);
+        return commands;
+      },
+    };
+  },
+};
+
+const recheckMs = 500;
+
+function concerned(world: World, wakeup: Wakeup): readonly string[] {
+  if (world.count(services) === 0) return [];
+  const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
+  const nodes = [...changed(agents), ...changed(fences)];
+  const isGeneral =
+    [entrances, generations, pools, nodeClasses].some((table) => changed(table).length > 0) ||
+    nodes.some((node) => world.get(entrances, node) !== undefined);
+  if (wakeup.sweep || isGeneral) return Array.from(world.all(services), ({ id }) => id);
+  const placed = [...changed(placements), ...nodes.flatMap((node) => world.by(placements, "node", node).map(({ id }) => id))];
+  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf)])].flatMap((id) => {
+    const spec = world.get(workloads, id)?.row.spec;
+    if (spec === undefined) return ownersOfPurged(world, id);
+    const { service, application } = spec;
+    return service ?? (application === undefined ? [] : world.by(services, "application", application).map((each) => each.id));
+  });
+  const released = changed(deployments).flatMap((id) => [id, ...(world.get(deployments, id)?.row.together ?? [])]);
+  return [...changed(services), ...changed(routings), ...released.map(serviceOf), ...owners];
+}
+
+/** Its row no longer says whose it was. A release is named after its service; a job may have held back a deployment. */
+const ownersOfPurged = (world: World, workload: string): readonly string[] => [
+  workload,
+  workload.replace(/-r\d+$/, ""),
+  ...world.by(deployments, "state", "queued").map(({ id }) => serviceOf(id)),
+];

@@ -1,0 +1,147 @@
+/** The leader's controller of endpoints: it lists the instances that serve, and unlists the others. */
+import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { batchMax, UpdateEndpoints } from "@aether/core/internal/delivery/discovery/commands";
+import { roomIn } from "@aether/core/internal/delivery/discovery/decide";
+import { namesLevel } from "@aether/core/internal/delivery/discovery/events";
+import { endpoints, reportedEndpoint } from "@aether/core/internal/delivery/discovery/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import type { Clock } from "@aether/raft/internal/types";
+import type { Log } from "../../base/process/log.ts";
+import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
+import { Reachability, type AskAgents } from "./reachability.ts";
+
+export interface EndpointPorts {
+  readonly askAgents: AskAgents;
+  readonly timers: Pick<Clock, "now">;
+  readonly log: Pick<Log, "warn">;
+}
+
+const roundMs = 1_500;
+/** Each entry costs a frame for every agent, so changes are collected for longer in a large cluster. */
+const pauseMs = { min: 50, perAgent: 0.2, max: 1_000 };
+const batchesMax = 5;
+
+export const endpointController = (ports: EndpointPorts): NodeController => ({
+  name: "endpoints",
+  watches: [placements.name, agents.name, endpoints.name, clusters.name, services.name, deployments.name],
+  gapMs: pauseMs.min,
+  start(context) {
+    const term = new Term(ports, context);
+    return { reconcile: (wakeup) => term.pass(wakeup) };
+  },
+});
+
+class Term {
+  readonly #p: EndpointPorts;
+  readonly #context: ControllerContext;
+  readonly #reachability: Reachability;
+  /** An id stays here until its row is what it should be, so a command that is lost is made again. */
+  readonly #unsettled = new Set<string>();
+  readonly #overLimit = new Set<string>();
+  #hasSwept = false;
+  #roundAt = 0;
+  #writeAt = 0;
+
+  constructor(ports: EndpointPorts, context: ControllerContext) {
+    this.#p = ports;
+    this.#context = context;
+    this.#reachability = new Reachability(ports.askAgents, (id) => {
+      this.#unsettled.add(id);
+      context.wake();
+    });
+  }
+
+  pass(wakeup: Wakeup): readonly Command[] {
+    const [{ world, wakeIn }, now] = [this.#context, this.#p.timers.now()];
+    if ((theCluster(world)?.row.featureLevel ?? 0) < namesLevel) return [];
+    if (wakeup.sweep || !this.#hasSwept) this.#sweep();
+    else this.#follow(wakeup);
+    if (!this.#reachability.isIdle) {
+      if (now >= this.#roundAt) {
+        this.#roundAt = now + roundMs;
+        this.#reachability.round().catch((error: Error) => this.#p.log.warn("endpoints-not-probed", { why: error.message }));
+      }
+      wakeIn(this.#roundAt - now);
+    }
+    const commands = now < this.#writeAt ? [] : this.#commands();
+    if (commands.length > 0)
+      this.#writeAt = now + Math.min(pauseMs.max, pauseMs.min + pauseMs.perAgent * this.#reachability.pools.size);
+    if (this.#unsettled.size > 0) wakeIn(Math.max(0, this.#writeAt - now));
+    return commands;
+  }
+
+  #sweep(): void {
+    const { world } = this.#context;
+    this.#hasSwept = true;
+    this.#reachability.pools.clear();
+    for (const { id } of world.all(agents)) this.#readAgent(id);
+    const known = [...world.all(placements), ...world.all(endpoints)].map(({ id }) => id);
+    for (const id of new Set([...known, ...this.#reachability.watched])) this.#readPlacement(id, false);
+  }
+
+  #follow(wakeup: Wakeup): void {
+    for (const id of changedIds(wakeup, placements.name)) this.#readPlacement(id, true);
+    // An application's service may have given its name to another release.
+    for (const name of new Set([...changedIds(wakeup, services.name), ...changedIds(wakeup, deployments.name).map(serviceOf)]))
+      for (const release of this.#context.world.by(workloads, "service", name))
+        for (const { id } of this.#context.world.by(placements, "workload", release.id)) this.#readPlacement(id, false);
+    for (const name of changedIds(wakeup, agents.name)) {
+      this.#readAgent(name);
+      for (const id of this.#reachability.idsOn(name)) this.#readPlacement(id, false);
+    }
+    if (changedIds(wakeup, endpoints.name).every((id) => this.#context.world.get(endpoints, id) !== undefined)) return;
+    for (const id of this.#overLimit) this.#unsettled.add(id);
+  }
+
+  #readAgent(name: string): void {
+    const row = this.#context.world.get(agents, name)?.row;
+    if (row?.contact === "reachable" && standingOf(row) === "active") this.#reachability.pools.set(name, row.profile.pool);
+    else this.#reachability.pools.delete(name);
+  }
+
+  #readPlacement(id: string, isNews: boolean): void {
+    const { world } = this.#context;
+    const endpoint = reportedEndpoint(world, id);
+    if (endpoint === undefined) this.#reachability.forget(id);
+    else this.#reachability.watch(id, endpoint, isNews);
+    this.#overLimit.delete(id);
+    if (endpoint !== undefined || world.get(endpoints, id) !== undefined) this.#unsettled.add(id);
+  }
+
+  #commands(): readonly Command[] {
+    const { world } = this.#context;
+    const [list, unlist, fits] = [new Array<string>(), new Array<string>(), roomIn(world)];
+    for (const id of this.#unsettled) {
+      const [listed, reported] = [world.get(endpoints, id)?.row, reportedEndpoint(world, id)];
+      // Without evidence it stays as it is, until its node is lost.
+      const isWanted =
+        reported !== undefined && (this.#reachability.isAlive(id) ?? (listed !== undefined && !this.#isLost(reported.node)));
+      this.#overLimit.delete(id);
+      if (isWanted ? isSameJson(listed, reported) : listed === undefined) this.#unsettled.delete(id);
+      else if (!isWanted) unlist.push(id);
+      else if (fits(id, reported)) list.push(id);
+      else {
+        this.#unsettled.delete(id);
+        this.#overLimit.add(id);
+      }
+    }
+    const commands: Command[] = [];
+    while (commands.length < batchesMax && list.length + unlist.length > 0)
+      commands.push(
+        UpdateEndpoints.of(unlist[0] ?? list[0] ?? "", { list: list.splice(0, batchMax), unlist: unlist.splice(0, batchMax) }),
+      );
+    return commands;
+  }
+
+  #isLost(node: string): boolean {
+    return this.#context.world.get(agents, node)?.row.contact === "lost";
+  }
+}

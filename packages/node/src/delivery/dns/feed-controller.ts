@@ -1,0 +1,103 @@
+/** The leader's controller of feeds. What a feed has made is marked in its target, so a new leader reads it there. */
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { RecordFeed } from "@aether/core/internal/delivery/discovery/commands";
+import { bySlot, endpointOf } from "@aether/core/internal/delivery/discovery/endpoint";
+import type { FeedTarget } from "@aether/core/internal/delivery/discovery/feed-target";
+import { endpoints, feeds, type FeedRow } from "@aether/core/internal/delivery/discovery/state";
+import type { Clock } from "@aether/raft/internal/types";
+import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
+import type { Sink, SinkOptions } from "./sink.ts";
+
+export interface FeedPorts {
+  readonly timers: Pick<Clock, "now">;
+  readonly gateway: { barrier(withinMs: number): Promise<unknown> };
+  readonly secrets: { lookUp(reference: string, purpose: "zone" | "consul"): Promise<string> };
+}
+
+const retryMs = { first: 1_000, max: 60_000 };
+/** The target is read again, in case somebody has changed it. */
+const rereadMs = 300_000;
+const barrierMs = 2_000;
+
+interface Progress {
+  readonly order: number;
+  sink: Sink | undefined;
+  /** When a new sink is due. */
+  openAt: number;
+  failures: number;
+  isBehind: boolean;
+}
+
+export const feedController = (ports: FeedPorts): NodeController => ({
+  name: "feeds",
+  watches: [feeds.name, endpoints.name],
+  gapMs: 250,
+  start(context) {
+    const [abort, running, known] = [new AbortController(), new Map<string, Promise<void>>(), new Map<string, Progress>()];
+    const { world, wake, wakeIn } = context;
+    return {
+      reconcile({ changed, sweep }) {
+        const hasNews = sweep || [...changed].some((thing) => thing.startsWith(`${endpoints.name}/`));
+        for (const [name, { order }] of known) if (world.get(feeds, name)?.row.order !== order) known.delete(name);
+        for (const { id, row } of world.all(feeds)) {
+          const progress = known.get(id) ?? { order: row.order, sink: undefined, openAt: 0, failures: 0, isBehind: true };
+          known.set(id, progress);
+          progress.isBehind ||= hasNews;
+          const leftMs = progress.openAt - ports.timers.now();
+          if (running.has(id)) continue;
+          if (leftMs > 0 && (progress.sink === undefined || !progress.isBehind)) wakeIn(leftMs);
+          else
+            running.set(
+              id,
+              syncFeed(ports, context, { id, row, progress }, abort.signal).finally(() => running.delete(id) && wake()),
+            );
+        }
+        return [];
+      },
+      async stop() {
+        abort.abort();
+        await Promise.all(running.values());
+      },
+    };
+  },
+});
+
+async function syncFeed(
+  { timers, gateway, secrets }: FeedPorts,
+  { world, submit, isActive }: ControllerContext,
+  { id, row: { target, order, removing }, progress }: { readonly id: string; readonly row: FeedRow; readonly progress: Progress },
+  signal: AbortSignal,
+): Promise<void> {
+  const retry = (): void => {
+    progress.sink = undefined;
+    progress.openAt = timers.now() + Math.min(retryMs.max, retryMs.first * 2 ** progress.failures++);
+  };
+  const sync = async (): Promise<string> => {
+    if (progress.sink === undefined || progress.openAt <= timers.now()) {
+      const secret =
+        target.secret === undefined ? undefined : await secrets.lookUp(target.secret, target.type === "dns" ? "zone" : "consul");
+      progress.sink = await openSink(target, { owner: `${theCluster(world)?.id}/${id}`, secret, signal });
+      progress.openAt = timers.now() + rereadMs;
+    }
+    progress.isBehind = false;
+    const all = removing ? [] : Array.from(world.all(endpoints), (one) => endpointOf(one.id, one.row));
+    const fed = all.filter(({ tenant }) => tenant === undefined || target.tenants.includes(tenant));
+    const leftOut = await progress.sink.sync(fed.toSorted(bySlot));
+    progress.failures = 0;
+    return leftOut;
+  };
+  // A leader that has been replaced must not undo what the next one has written.
+  if (typeof (await gateway.barrier(barrierMs)) !== "number" || !isActive()) return retry();
+  const fault = await sync().catch((error: Error) => {
+    retry();
+    return error.message;
+  });
+  const seen = world.get(feeds, id)?.row.seen;
+  if (signal.aborted || (seen?.order === order && seen.fault === fault)) return;
+  if (!(await submit(RecordFeed.of(id, { order, fault }))).ok) retry();
+}
+
+const openSink = async (target: FeedTarget, options: SinkOptions): Promise<Sink> =>
+  target.type === "dns"
+    ? new (await import("./zone-sink.ts")).ZoneSink(target, options)
+    : new (await import("./consul-sink.ts")).ConsulSink(target, options);

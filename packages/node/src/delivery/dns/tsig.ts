@@ -1,0 +1,120 @@
+/** Signed exchanges with a name server over TCP: RFC 8945. */
+import { createHmac, timingSafeEqual } from "node:crypto";
+import { connect } from "node:net";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import {
+  classes,
+  flags,
+  framed,
+  messagesOf,
+  nameBytes,
+  parseMessage,
+  rcodes,
+  readName,
+  recordBytes,
+  types,
+  words,
+  type Message,
+} from "../../agent/delivery/dns/wire.ts";
+import { answerBytesMax, requestMs } from "./sink.ts";
+
+export interface TsigKey {
+  readonly name: string;
+  /** "hmac-sha256". */
+  readonly algorithm: string;
+  readonly secret: Buffer;
+}
+
+export interface Answer extends Message {
+  readonly bytes: Buffer;
+}
+
+const fudgeSeconds = 300;
+const keyErrors = new Map([
+  [16, "the key's secret is not the server's (BADSIG)"],
+  [17, "the server has no key of that name and algorithm (BADKEY)"],
+  [18, "the server's clock is more than 5 minutes from the leader's (BADTIME)"],
+]);
+
+export const rcodeOf = (message: Message): string =>
+  Object.entries(rcodes).find(([, code]) => code === (message.flags & flags.rcode))?.[0] ?? `code ${message.flags & flags.rcode}`;
+
+/** The answers up to the one that `isLast`, or to the first with an error code. All are verified. */
+export async function exchange(
+  server: string,
+  key: TsigKey,
+  request: Buffer,
+  isLast: (answer: Answer) => boolean,
+  signal: AbortSignal,
+): Promise<readonly Answer[]> {
+  const [signed, limit, answers] = [sign(request, key), AbortSignal.timeout(requestMs), new Array<Answer>()];
+  const socket = connect({ port: 0, ...parseAddress(server), signal: AbortSignal.any([signal, limit]) });
+  socket.write(framed(signed.bytes));
+  let [mac, unsigned, size] = [signed.mac, new Array<Buffer>(), 0];
+  try {
+    for await (const bytes of messagesOf(socket)) {
+      const message = parseMessage(bytes);
+      if (message?.id !== request.readUInt16BE(0)) throw new Error("its answer is no DNS answer");
+      if ((size += bytes.length) > answerBytesMax) throw new Error("its answer has more than 64 MiB");
+      const answer = { ...message, bytes };
+      const isEnd = rcodeOf(answer) !== "NOERROR" || isLast(answer);
+      if (answer.additionals.at(-1)?.type === types.TSIG)
+        [mac, unsigned] = [verify(answer, key, mac, unsigned, answers.length === 0), []];
+      else if (isEnd || answers.length === 0) throw new Error(`it answers ${rcodeOf(answer)} without a signature`);
+      else unsigned.push(bytes);
+      answers.push(answer);
+      if (isEnd) return answers;
+    }
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (limit.aborted) throw new Error(`no answer within ${requestMs / 1_000} s`, { cause: error });
+    if (error instanceof RangeError) throw new Error("its signature is malformed", { cause: error });
+    throw code === undefined ? error : new Error(`cannot reach it (${code})`, { cause: error });
+  }
+  throw new Error("it closed the connection without an answer");
+}
+
+function sign(message: Buffer, key: TsigKey) {
+  const seconds = Math.floor(Date.now() / 1_000);
+  const timers = words(Math.floor(seconds / 2 ** 32), seconds >>> 16, seconds & 0xff_ff, fudgeSeconds);
+  const mac = macOf(key, [message, keyVariables(key), timers, words(0, 0)]);
+  const data = Buffer.concat([nameBytes(key.algorithm), timers, words(mac.length), mac, message.subarray(0, 2), words(0, 0)]);
+  const bytes = Buffer.concat([message, recordBytes(nameBytes(key.name), types.TSIG, 0, data, classes.ANY)]);
+  bytes.writeUInt16BE(message.readUInt16BE(10) + 1, 10);
+  return { bytes, mac };
+}
+
+/** Returns its MAC. That covers the MAC before it, so an old answer cannot be played again. */
+function verify(
+  { bytes, additionals }: Answer,
+  key: TsigKey,
+  before: Buffer,
+  unsigned: readonly Buffer[],
+  isFirst: boolean,
+): Buffer {
+  const { start = 0, dataAt = 0, end } = additionals.at(-1) ?? {};
+  const timersAt = readName(bytes, dataAt).end;
+  const macEnd = timersAt + 10 + bytes.readUInt16BE(timersAt + 8);
+  const [timers, mac, error] = [
+    bytes.subarray(timersAt, timersAt + 8),
+    bytes.subarray(timersAt + 10, macEnd),
+    bytes.readUInt16BE(macEnd + 2),
+  ];
+  if (error !== 0) throw new Error(keyErrors.get(error) ?? `it refuses the key with error ${error}`);
+  const message = [
+    bytes.subarray(macEnd, macEnd + 2),
+    bytes.subarray(2, 10),
+    words(additionals.length - 1),
+    bytes.subarray(12, start),
+  ];
+  const variables = isFirst ? [keyVariables(key), timers, bytes.subarray(macEnd + 2, end)] : [timers];
+  const expected = macOf(key, [words(before.length), before, ...unsigned, ...message, ...variables]);
+  if (mac.length !== expected.length || !timingSafeEqual(mac, expected)) throw new Error("its answer has a wrong signature");
+  return mac;
+}
+
+const keyVariables = ({ name, algorithm }: TsigKey): Buffer =>
+  Buffer.concat([nameBytes(name), words(classes.ANY, 0, 0), nameBytes(algorithm)]);
+
+const macOf = ({ algorithm, secret }: TsigKey, parts: readonly Buffer[]): Buffer =>
+  createHmac(algorithm.slice("hmac-".length), secret).update(Buffer.concat(parts)).digest();

@@ -1,0 +1,158 @@
+/** Keeps names in somebody's zone by dynamic updates (RFC 2136). A TXT record marks each name that the feed has made. */
+import { randomInt } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
+import type { ZoneTarget } from "@aether/core/internal/delivery/discovery/feed-target";
+import { instanceName, portLabels, serviceName } from "@aether/core/internal/delivery/discovery/naming";
+import { addressData, classes, nameBytes, readName, recordBytes, srvData, types, words } from "../../agent/delivery/dns/wire.ts";
+import type { Sink, SinkOptions } from "./sink.ts";
+import { exchange, rcodeOf, type Answer, type TsigKey } from "./tsig.ts";
+
+/** For each name its records, each as "TYPE HEX". */
+type Names = Map<string, Set<string>>;
+
+interface Change {
+  readonly prerequisites: readonly Buffer[];
+  readonly updates: readonly Buffer[];
+}
+
+const ttlSeconds = 5;
+/** BIND's default of `max-records-per-type`. The records of one name then also fit one message. */
+const instancesMax = 100;
+const updateBytesMax = 60_000;
+const updateOpcode = 5 << 11;
+const ownTypes: readonly number[] = [types.A, types.AAAA, types.SRV];
+const empty = Buffer.alloc(0);
+
+export class ZoneSink implements Sink {
+  readonly #target: ZoneTarget;
+  readonly #key: TsigKey;
+  readonly #signal: AbortSignal;
+  readonly #mark: Buffer;
+  #held: Names | undefined;
+  readonly #foreign = new Set<string>();
+
+  constructor(target: ZoneTarget, { owner, secret = "", signal }: SinkOptions) {
+    // A file of tsig-keygen, or only the secret in it.
+    const base64 = /\bsecret\s+"([^"]*)"/.exec(secret)?.[1] ?? secret.trim();
+    if (!/^[A-Za-z0-9+/]{4,}={0,2}$/.test(base64))
+      throw new Error(`${target.secret} is neither Base64 nor a key file of tsig-keygen`);
+    const mark = Buffer.from(`aether-feed=${owner}`);
+    this.#target = target;
+    this.#key = { name: target.keyName, algorithm: target.algorithm, secret: Buffer.from(base64, "base64") };
+    this.#signal = signal;
+    this.#mark = Buffer.concat([Buffer.from([mark.length]), mark]);
+  }
+
+  async sync(endpoints: readonly Endpoint[]): Promise<string> {
+    const [held, wanted] = [(this.#held ??= await this.#transfer()), recordsOf(endpoints, this.#target.domain)];
+    const taken = [...wanted.keys()].filter((name) => this.#foreign.has(name));
+    for (const name of taken) wanted.delete(name);
+    let [batch, size] = [new Array<Change>(), 0];
+    for (const name of new Set([...wanted.keys(), ...held.keys()])) {
+      const [before, after] = [held.get(name), wanted.get(name)];
+      if (isDeepStrictEqual(before, after)) continue;
+      const change = this.#change(name, before === undefined, after);
+      const bytes = [...change.prerequisites, ...change.updates].reduce((sum, { length }) => sum + length, 0);
+      if (size > 0 && size + bytes > updateBytesMax) {
+        await this.#update(batch);
+        [batch, size] = [[], 0];
+      }
+      batch.push(change);
+      size += bytes;
+    }
+    if (size > 0) await this.#update(batch);
+    this.#held = wanted;
+    return taken.length === 0 ? "" : `left out, because somebody else has records there: ${taken.join(", ")}`;
+  }
+
+  /** A new name is made only if nobody has taken it meanwhile. */
+  #change(name: string, isNew: boolean, records: ReadonlySet<string> | undefined): Change {
+    const owner = nameBytes(name);
+    const added = [...(records ?? [])].map((record) => {
+      const [type, hex = ""] = record.split(" ");
+      return recordBytes(owner, Number(type), ttlSeconds, Buffer.from(hex, "hex"));
+    });
+    if (isNew)
+      return {
+        prerequisites: [recordBytes(owner, types.ANY, 0, empty, classes.NONE)],
+        updates: [recordBytes(owner, types.TXT, ttlSeconds, this.#mark), ...added],
+      };
+    const deleted = ownTypes.map((type) => recordBytes(owner, type, 0, empty, classes.ANY));
+    return {
+      prerequisites: [],
+      updates: [...deleted, ...(records ? added : [recordBytes(owner, types.TXT, 0, this.#mark, classes.NONE)])],
+    };
+  }
+
+  async #update(changes: readonly Change[]): Promise<void> {
+    const [prerequisites, updates] = [changes.flatMap((one) => one.prerequisites), changes.flatMap((one) => one.updates)];
+    const head = [words(randomInt(2 ** 16), updateOpcode, 1, prerequisites.length, updates.length, 0), this.#question(types.SOA)];
+    await this.#ask("update", Buffer.concat([...head, ...prerequisites, ...updates]), () => true);
+  }
+
+  /** Reads the zone, which begins and ends with its SOA (RFC 5936). */
+  async #transfer(): Promise<Names> {
+    let soas = 0;
+    const request = Buffer.concat([words(randomInt(2 ** 16), 0, 1, 0, 0, 0), this.#question(types.AXFR)]);
+    const messages = await this.#ask(
+      "transfer",
+      request,
+      ({ answers }) => (soas += answers.filter(({ type }) => type === types.SOA).length) >= 2,
+    );
+    const [names, marked]: [Names, Set<string>] = [new Map(), new Set()];
+    for (const { bytes, answers } of messages)
+      for (const { name, type, dataAt, end } of answers) {
+        if (!name.endsWith(`.${this.#target.domain}`)) continue;
+        const data =
+          type === types.SRV
+            ? Buffer.concat([bytes.subarray(dataAt, dataAt + 6), nameBytes(readName(bytes, dataAt + 6).name)])
+            : bytes.subarray(dataAt, end);
+        if (type === types.TXT && data.equals(this.#mark)) marked.add(name);
+        add(names, name, ownTypes.includes(type) ? [{ type, data }] : []);
+      }
+    for (const name of names.keys()) if (!marked.has(name)) this.#foreign.add(name);
+    return new Map([...names].filter(([name]) => marked.has(name)));
+  }
+
+  async #ask(what: "transfer" | "update", request: Buffer, isLast: (answer: Answer) => boolean): Promise<readonly Answer[]> {
+    const { server, zone, keyName } = this.#target;
+    const failed = (why: string): Error => new Error(`the ${what} of zone ${zone} at ${server} failed: ${why}`);
+    const answers = await exchange(server, this.#key, request, isLast, this.#signal).catch((error: Error) =>
+      Promise.reject(failed(error.message)),
+    );
+    const rcode = answers.map(rcodeOf).at(-1) ?? "";
+    const causes: Record<string, string> = {
+      REFUSED: `allow the key ${keyName} to ${what} it`,
+      NOTAUTH: "the server does not have that zone",
+      YXDOMAIN: "somebody has just taken one of the names",
+    };
+    if (rcode !== "NOERROR") throw failed(`${rcode}; ${causes[rcode] ?? "see the server's log"}`);
+    return answers;
+  }
+
+  #question(type: number): Buffer {
+    return Buffer.concat([nameBytes(this.#target.zone), words(type, classes.IN)]);
+  }
+}
+
+function recordsOf(endpoints: readonly Endpoint[], domain: string): Names {
+  const names: Names = new Map();
+  for (const [service, instances] of Map.groupBy(endpoints, (endpoint) => endpoint.service))
+    for (const [at, endpoint] of instances.entries()) {
+      const [own, shared] = [`${instanceName(endpoint)}.${domain}`, `${serviceName(service)}.${domain}`];
+      const srv = ({ port }: { readonly port: number }) => ({ type: types.SRV, data: srvData(port, own) });
+      const plain = [addressData(endpoint.host), ...endpoint.ports.slice(0, 1).map(srv)];
+      add(names, own, plain);
+      if (at >= instancesMax) continue;
+      add(names, shared, plain);
+      for (const port of endpoint.ports) add(names, `${portLabels(port)}.${shared}`, [srv(port)]);
+    }
+  return names;
+}
+
+function add(names: Names, name: string, records: readonly { readonly type: number; readonly data: Buffer }[]): void {
+  const held = names.get(name) ?? new Set();
+  for (const { type, data } of records) held.add(`${type} ${data.toString("hex")}`);
+  names.set(name, held);
+}

@@ -1,0 +1,116 @@
+/** The leader's controller that samples each service that scales once a second, and sets its total (docs/internals/scaling.md). */
+import { ScaleService } from "@aether/core/internal/delivery/application/commands";
+import { services, type Service } from "@aether/core/internal/delivery/application/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { Autoscaler } from "@aether/core/internal/delivery/scaling/autoscaler";
+import { minuteOf } from "@aether/core/internal/delivery/scaling/history";
+import { costMax } from "@aether/core/internal/delivery/scaling/onnx/model";
+import { liveOf, type Observed } from "@aether/core/internal/delivery/scaling/report";
+import type { ScalingLive } from "@aether/core/internal/delivery/scaling/routes";
+import { causeOf } from "@aether/core/internal/delivery/scaling/scaler";
+import type { NodeController } from "../../cluster/runner/controller.ts";
+import { historyKey, type HistoryStore } from "./history-store.ts";
+import { LoadMeter, readLoad, subjectOf, type Ask, type Readings, type Subject } from "./load-meter.ts";
+import { Models, type ReadModel } from "./models.ts";
+
+interface Watch {
+  readonly meter: LoadMeter;
+  readonly autoscaler: Autoscaler;
+  last?: Observed;
+}
+
+export interface ScalingPorts {
+  readonly ask: Ask;
+  readonly histories: Pick<HistoryStore, "open">;
+  readonly readModel: ReadModel;
+}
+
+export interface ScalingController extends NodeController {
+  /** Null unless this member leads, and has sampled the service. */
+  live(service: Service): ScalingLive | null;
+}
+
+/** What all forecasts together may cost in one pass: some tens of milliseconds at most. */
+const forecastBudget = 10 * costMax;
+
+export const scalingServices = (world: World): readonly Service[] => world.by(services, "scaling", "");
+
+export function scalingController(ports: ScalingPorts): ScalingController {
+  let current: ReadonlyMap<string, Watch> | undefined;
+  return {
+    name: "scaling",
+    watches: [services.name],
+    gapMs: 1_000,
+    live(service) {
+      const watch = current?.get(historyKey(service));
+      return watch?.last === undefined ? null : liveOf(watch.autoscaler, watch.last);
+    },
+    start({ world, wake }) {
+      const [watches, models] = [new Map<string, Watch>(), new Models(ports.readModel)];
+      current = watches;
+      return {
+        async reconcile(_wakeup, now) {
+          const all = scalingServices(world);
+          await follow(watches, all, ports);
+          models.keepOnly(all.flatMap(({ row }) => row.settings.scaling ?? []));
+          if (all.length === 0) return [];
+          wake();
+          const subjects = all.map((service) => subjectOf(world, service));
+          const readings = await readLoad(world, ports.ask, subjects);
+          const commands = subjects.flatMap((subject, at) => {
+            // The row may have changed while the agents were asked.
+            const [service, read] = [world.get(services, subject.name), readings[at]];
+            const watch = service && watches.get(historyKey(service));
+            return service && watch && read ? decide({ world, models, now }, service, watch, subject, read) : [];
+          });
+          forecast(watches, minuteOf(now) - 1);
+          return commands;
+        },
+        stop: () => watches.clear(),
+      };
+    },
+  };
+}
+
+async function follow(watches: Map<string, Watch>, all: readonly Service[], { histories }: ScalingPorts): Promise<void> {
+  const keys = new Set(all.map(historyKey));
+  for (const key of watches.keys()) if (!keys.has(key)) watches.delete(key);
+  for (const key of keys)
+    if (!watches.has(key)) watches.set(key, { meter: new LoadMeter(), autoscaler: new Autoscaler(await histories.open(key)) });
+}
+
+function decide(
+  { world, models, now }: { readonly world: World; readonly models: Models; readonly now: number },
+  { id, row }: Service,
+  watch: Watch,
+  subject: Subject,
+  readings: Readings,
+): readonly Command[] {
+  const [policy, { total, floor, scaled }] = [row.settings.scaling, row];
+  const sample = policy && watch.meter.advance(subject, readings, now, policy.latencyMs);
+  if (policy === undefined || sample === undefined || row.removing) return [];
+  const { model, fault = null } = models.of(policy, now);
+  watch.autoscaler.use(model, policy.forecast && model === undefined && fault === null);
+  const isDeploying = world.countBy(deployments, "open", id) > 0;
+  const decision = watch.autoscaler.decide(sample, { policy, total, floor, isDeploying, changedAt: scaled?.at ?? 0 });
+  watch.last = { policy, sample, decision, fault };
+  return decision.total === total ? [] : [ScaleService.of(id, { total: decision.total, cause: causeOf(decision) })];
+}
+
+/** In turns, so that one service's costly model delays the others by one run at most. The next pass goes on where this one ended. */
+function forecast(watches: Map<string, Watch>, minute: number): void {
+  const waiting = [...watches];
+  for (let [at, spent] = [0, 0]; spent < forecastBudget; at++) {
+    const entry = waiting[at];
+    if (entry === undefined) return;
+    const [key, watch] = entry;
+    const cost = watch.autoscaler.forecast?.work(minute) ?? 0;
+    if (cost === 0) continue;
+    spent += cost;
+    waiting.push(entry);
+    watches.delete(key);
+    watches.set(key, watch);
+  }
+}

@@ -1,0 +1,154 @@
+/** One check of a chassis: reads every slot, brings its VLANs to what is wanted, and records what it saw afterwards. */
+import { OrderChassisChange, RecordChassis, ReleaseChassisVlans } from "@aether/core/internal/fencing/chassis/commands";
+import { slotsMax, wordsMax, type SlotSeen } from "@aether/core/internal/fencing/chassis/events";
+import { range, rangesText } from "@aether/core/internal/fencing/chassis/ranges";
+import {
+  chassisTable,
+  claimedOn,
+  managedSlots,
+  sorted,
+  wantedIn,
+  without,
+  type ChassisRow,
+} from "@aether/core/internal/fencing/chassis/state";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import type { Gateway } from "../../cluster/gateway/gateway.ts";
+import type { ControllerContext } from "../../cluster/runner/controller.ts";
+import { bladeIn, type Blade, type Enclosure, type OpenEnclosure, type Trunk } from "./driver.ts";
+
+export interface CheckPorts {
+  readonly gateway: Pick<Gateway, "barrier">;
+  readonly openEnclosure: OpenEnclosure;
+}
+type Parts = CheckPorts & Pick<ControllerContext, "world" | "submit">;
+
+interface Change {
+  readonly trunk: Trunk;
+  readonly add: readonly number[];
+  readonly remove: readonly number[];
+  readonly obstacles: readonly string[];
+}
+
+const [barrierMs, staleMax] = [5_000, 5];
+
+/** There is a newer order, or another leader. */
+class Overtaken extends Error {}
+
+export class ChassisCheck {
+  readonly #p: Parts;
+  readonly #name: string;
+  readonly #order: number;
+  readonly #signal: AbortSignal;
+
+  constructor(p: Parts, name: string, order: number, signal: AbortSignal) {
+    [this.#p, this.#name, this.#order, this.#signal] = [p, name, order, signal];
+  }
+
+  /** Whether all is as wanted. Never fails. */
+  async run(): Promise<boolean> {
+    try {
+      const seen = { order: this.#order, ...(await this.#observe()) };
+      if (!isSameJson(seen, this.#row.seen) && !(await this.#p.submit(RecordChassis.of(this.#name, { seen }))).ok) return false;
+      return [seen, ...seen.slots].every(({ fault }) => fault === null);
+    } catch {
+      return false;
+    }
+  }
+
+  get #row(): ChassisRow {
+    const row = this.#p.world.get(chassisTable, this.#name)?.row;
+    if (row?.order !== this.#order || this.#signal.aborted) throw new Overtaken();
+    return row;
+  }
+
+  async #observe() {
+    let enclosure: Enclosure | undefined;
+    try {
+      enclosure = await this.#p.openEnclosure(this.#row.manager, this.#signal);
+      const [blades, slots] = [await enclosure.blades(), new Array<SlotSeen>()];
+      for (const slot of range(1, slotsMax)) {
+        const isManaged = managedSlots(this.#row).includes(slot);
+        if (!isManaged && !blades.some((blade) => blade.slot === slot)) continue;
+        const seen = await this.#slot(blades, slot);
+        // A server that is not ours need not have the declared ports.
+        slots.push(isManaged ? seen : { ...seen, fault: null });
+      }
+      return { fault: null, slots };
+    } catch (error) {
+      return { fault: faultOf(error), slots: [] };
+    } finally {
+      await enclosure?.close();
+    }
+  }
+
+  async #slot(blades: readonly Blade[], slot: number): Promise<SlotSeen> {
+    let power: SlotSeen["power"] = "unknown";
+    try {
+      const blade = bladeIn(blades, slot);
+      ({ power } = await blade.read());
+      if (this.#row.manager.ports.length === 0) return { slot, power, others: "", fault: "the chassis has no ports for VLANs" };
+      const left = await this.#converge(blade);
+      const others = left.flatMap(({ trunk }) => without(trunk.vlans, claimedOn(this.#row, slot, trunk.id)));
+      const obstacles = [...new Set(left.flatMap((change) => change.obstacles))];
+      return { slot, power, others: cut(rangesText(sorted(others))), fault: cut(obstacles.join("; ")) || null };
+    } catch (error) {
+      return { slot, power, others: "", fault: faultOf(error) };
+    }
+  }
+
+  /** Reads again after every write, and ends with a reading that asks for none. */
+  async #converge(blade: Blade): Promise<readonly Change[]> {
+    const [{ slot }, written] = [blade, new Set<string>()];
+    for (let stale = 0; stale < staleMax;) {
+      const trunks = await blade.trunks();
+      for (const { trunk, vlans } of this.#row.claims.filter((claim) => claim.slot === slot)) {
+        const there = trunks.find(({ id }) => id === trunk)?.vlans;
+        // One that is still wanted may be in a task of an earlier check.
+        await this.#release(slot, trunk, there === undefined ? vlans : without(vlans, [...there, ...wantedIn(this.#row, slot)]));
+      }
+      const changes = trunks.map((trunk) => changeOf(this.#row, slot, trunk));
+      const change = changes.find(({ add, remove }) => add.length + remove.length > 0);
+      if (change === undefined) return changes;
+      if (written.has(change.trunk.id))
+        throw new Error(`the manager accepted the change of ${change.trunk.id}, and did not make it`);
+      if (await this.#write(slot, change)) written.add(change.trunk.id);
+      else stale++;
+    }
+    throw new Error(`somebody else changed the slot's VLANs during each of ${staleMax} attempts`);
+  }
+
+  async #write(slot: number, { trunk, add, remove }: Change): Promise<boolean> {
+    const fresh = without(add, claimedOn(this.#row, slot, trunk.id));
+    const intent = await this.#p.submit(
+      OrderChassisChange.of(this.#name, { order: this.#order, slot, trunk: trunk.id, add, remove }),
+    );
+    if (!intent.ok || intent.answer !== true || typeof (await this.#p.gateway.barrier(barrierMs)) !== "number")
+      throw new Overtaken();
+    if ((await trunk.write(add, remove)) === "written") return true;
+    // The other writer may have added the same VLAN.
+    await this.#release(slot, trunk.id, fresh);
+    return false;
+  }
+
+  async #release(slot: number, trunk: string, vlans: readonly number[]): Promise<void> {
+    if (vlans.length > 0 && !(await this.#p.submit(ReleaseChassisVlans.of(this.#name, { slot, trunk, vlans }))).ok)
+      throw new Overtaken();
+  }
+}
+
+/** An obstacle to one VLAN does not hold up the others. */
+function changeOf(row: ChassisRow, slot: number, trunk: Trunk): Change {
+  const [add, remove] = [without(wantedIn(row, slot), trunk.vlans), without(claimedOn(row, slot, trunk.id), wantedIn(row, slot))];
+  const isFree = (vlan: number) => trunk.obstacle(vlan) === null;
+  const obstacles = [...Map.groupBy(sorted([...add, ...remove]), (vlan) => trunk.obstacle(vlan))].flatMap(([why, vlans]) =>
+    why === null ? [] : `VLAN ${rangesText(vlans)}: ${why}`,
+  );
+  return { trunk, add: add.filter(isFree), remove: remove.filter(isFree), obstacles };
+}
+
+const cut = (text: string): string => text.slice(0, wordsMax).toWellFormed();
+
+function faultOf(error: unknown): string {
+  if (error instanceof Overtaken) throw error;
+  return cut(error instanceof Error ? error.message : String(error));
+}

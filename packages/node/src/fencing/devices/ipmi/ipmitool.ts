@@ -1,0 +1,62 @@
+/** The power of a server by IPMI 2.0 over LAN. Each run of `ipmitool` opens and closes a session of its own. */
+import { execFile, type ExecFileException } from "node:child_process";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import { quote } from "../../bmc/quote.ts";
+import { hardwareObeyMs, type PowerReading, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
+
+const [runMs, outputBytesMax, passwordBytesMax] = [30_000, 65_536, 20];
+
+export async function openIpmi(
+  level: Extract<PowerLevel, { type: "ipmi" }>,
+  resolveSecret: ResolveSecret,
+  signal: AbortSignal,
+  searchPath = process.env["PATH"],
+): Promise<PowerSwitch> {
+  const { host, port, user, cipher } = level;
+  const [name, password] = [`IPMI at ${host} port ${port}`, await resolveSecret(level.password)];
+  if (Buffer.byteLength(password) > passwordBytesMax || password.includes("\0"))
+    throw new Error(`${name}: ${level.password} must have at most ${passwordBytesMax} bytes, and no NUL`);
+  // With -E the password comes from the environment, which other users cannot read. OPERATOR is the least that may switch power.
+  const login = ["-I", "lanplus", "-H", host, "-p", String(port), "-U", user, "-E", "-L", "OPERATOR", "-N", "2", "-R", "2"];
+  if (cipher !== undefined) login.push("-C", String(cipher));
+  const env = { PATH: searchPath, LC_ALL: "C", IPMI_PASSWORD: password };
+  const run = (...words: readonly string[]) =>
+    new Promise<string>((resolve, reject) => {
+      signal.throwIfAborted();
+      const options = { env, signal, timeout: runMs, killSignal: "SIGKILL", maxBuffer: outputBytesMax } as const;
+      execFile("ipmitool", [...login, "chassis", ...words], options, (error, stdout, stderr) =>
+        error === null ? resolve(stdout) : reject(new Error(`${name}: ${causeOf(error, quote(stderr, [password]))}`)),
+      );
+    });
+  const read = async (): Promise<PowerReading> => {
+    const output = await run("power", "status");
+    const power = /^Chassis Power is (on|off)$/m.exec(output)?.[1] as "on" | "off" | undefined;
+    return { power: power ?? "unknown", evidence: `${name}: ${quote(output, power === undefined ? [password] : [])}` };
+  };
+  return {
+    obeyMs: hardwareObeyMs,
+    read,
+    async set(action) {
+      const verb = action === "reset" && (await read()).power === "off" ? "on" : action;
+      await run("power", verb).catch(async (error: Error) => {
+        if (!error.message.includes("present state") || (await read()).power !== verb) throw error;
+      });
+    },
+    boot: {
+      async once(device) {
+        // IPMI calls all removable media but discs "floppy". ipmitool can exit with 0 after a refusal.
+        const output = await run("bootdev", device === "usb" ? "floppy" : device, "options=efiboot");
+        if (!output.includes("Set Boot Device to")) throw new Error(`${name} has not set the boot device`);
+      },
+    },
+    close: () => Promise.resolve(),
+  };
+}
+
+function causeOf({ code, killed }: ExecFileException, words: string): string {
+  if (code === "ENOENT") return "ipmitool is not installed on the leader; install it on every member";
+  if (killed === true) return `no answer within ${runMs / 1_000} s`;
+  if (words.includes("Unable to establish"))
+    return `${words}; check address, user, password and cipher, and that IPMI over LAN is on`;
+  return words || `ipmitool failed with ${code}`;
+}

@@ -1,0 +1,129 @@
+/** The virtual drives of a system (DMTF's schema VirtualMedia). testing/profiles.ts has the BMCs that each rule is for, with sources. */
+import { at, listAt, textAt } from "../../bmc/json.ts";
+import { isRefused, type Session } from "../../bmc/session.ts";
+import type { BootDevice } from "../power-switch.ts";
+import { bootsOnlyFirstDrive } from "./dell-boot.ts";
+import { linkAt, linksIn, managersOf, patch } from "./service.ts";
+
+interface Drive {
+  readonly link: string;
+  readonly resource: unknown;
+}
+
+const [drivesMax, looksMax, lookMs] = [16, 20, 1_000];
+/** With these a drive says that it is not for URLs, and another may be. */
+const unfitStatuses = [400, 405];
+
+export const deviceFor = (image: string): BootDevice => (/\.iso$/i.test(new URL(image).pathname) ? "cdrom" : "usb");
+
+export class VirtualMedia {
+  readonly #session: Session;
+  readonly #system: () => Promise<string>;
+
+  constructor(session: Session, system: () => Promise<string>) {
+    [this.#session, this.#system] = [session, system];
+  }
+
+  async insert(image: string): Promise<BootDevice> {
+    const drives = await this.drivesFor(image);
+    const refusals = new Map<Drive, string>();
+    const tryOn = (drive: Drive, order: Promise<void>) =>
+      order.catch((error: unknown) => {
+        if (!isRefused(error, ...unfitStatuses)) throw error;
+        refusals.set(drive, error.message);
+      });
+    // All of them: the firmware could boot the image in another drive instead.
+    for (const drive of drives.filter(isLoaded)) await tryOn(drive, this.#eject(drive));
+    for (const drive of drives.filter((one) => !refusals.has(one))) {
+      await tryOn(drive, this.#insert(drive, image));
+      if (refusals.has(drive)) continue;
+      await this.#await(drive, true);
+      return deviceFor(image);
+    }
+    throw new Error([...refusals.values()].slice(0, 2).join("; "));
+  }
+
+  async eject(): Promise<void> {
+    for (const drive of (await this.#drives()).drives.filter(isLoaded)) await this.#eject(drive);
+  }
+
+  /** The most promising first. Throws if there is none. */
+  async drivesFor(image: string): Promise<readonly Drive[]> {
+    const types = deviceFor(image) === "cdrom" ? ["CD", "DVD"] : ["USBStick"];
+    const { drives, managers } = await this.#drives();
+    const fitting = drives.filter(({ resource }) => {
+      const listed = listAt(resource, "MediaTypes");
+      const isBootable = at(resource, "Id") === "1" || !managers.some(bootsOnlyFirstDrive);
+      return isBootable && (listed.length === 0 || types.some((type) => listed.includes(type)));
+    });
+    if (fitting.length > 0) return fitting.toSorted((a, b) => rankOf(a) - rankOf(b));
+    throw new Error(
+      `${this.#session.origin} has no virtual ${types[0]} drive; an image named .iso takes a CD, any other a USBStick`,
+    );
+  }
+
+  /** Of the system since Redfish 2020.3, and of its managers before. */
+  async #drives() {
+    const system = await this.#session.get(await this.#system());
+    const managers = await managersOf(this.#session, system);
+    for (const collection of [system, ...managers].flatMap((owner) => linkAt(owner, "VirtualMedia") ?? [])) {
+      const drives: Drive[] = [];
+      for (const link of linksIn(await this.#session.get(collection), "Members").slice(0, drivesMax))
+        drives.push({ link, resource: await this.#session.get(link) });
+      if (drives.length > 0) return { drives, managers };
+    }
+    throw new Error(`${this.#session.origin} has no virtual media; it may need a licence`);
+  }
+
+  /** Some services refuse the optional parameters, and others demand some: each is added when a refusal names it. */
+  async #insert(drive: Drive, Image: string): Promise<void> {
+    const link = actionOf(drive, "InsertMedia");
+    if (link === undefined)
+      return patch(this.#session, drive.link, { Image, Inserted: true, WriteProtected: true }).catch((error: unknown) => {
+        if (!isRefused(error, 400)) throw error;
+        return patch(this.#session, drive.link, { Image, Inserted: true });
+      });
+    const unsent = new Set<object>([
+      { TransferProtocolType: new URL(Image).protocol.slice(0, -1).toUpperCase() },
+      { TransferMethod: "Stream" },
+      // For the image's server, which asks for none.
+      { UserName: "none", Password: "none" },
+    ]);
+    for (const body = { Image }; ;)
+      try {
+        return void (await this.#session.send({ method: "POST", link, body }));
+      } catch (error) {
+        const said = isRefused(error, 400) ? JSON.stringify(error.reply.body ?? "") : "";
+        const demanded = [...unsent].find((parameters) => Object.keys(parameters).some((name) => said.includes(name)));
+        if (demanded === undefined) throw error;
+        unsent.delete(demanded);
+        Object.assign(body, demanded);
+      }
+  }
+
+  async #eject(drive: Drive): Promise<void> {
+    const link = actionOf(drive, "EjectMedia");
+    if (link === undefined) await patch(this.#session, drive.link, { Image: null, Inserted: false });
+    else await this.#session.send({ method: "POST", link, body: {} });
+    await this.#await(drive, false);
+  }
+
+  async #await({ link }: Drive, inserted: boolean): Promise<void> {
+    for (let looks = 1; (at(await this.#session.get(link), "Inserted") === true) !== inserted; looks++) {
+      if (looks === looksMax) {
+        const what = inserted ? "inserted; check that the BMC can fetch its URL" : "ejected";
+        throw new Error(`${this.#session.origin} has accepted the order, but the image is not ${what}`);
+      }
+      await this.#session.sleep(lookMs);
+    }
+  }
+}
+
+const actionOf = ({ resource }: Drive, name: string) => textAt(resource, "Actions", `#VirtualMedia.${name}`, "target");
+const isLoaded = ({ resource }: Drive): boolean => Boolean(textAt(resource, "Image")) || at(resource, "Inserted") === true;
+
+/** XClarity's RDOC drives take only uploads, and a drive without the action may be one for the BMC's own console. */
+function rankOf(drive: Drive): number {
+  const faults = [listAt(drive.resource, "MediaTypes").length === 0, actionOf(drive, "InsertMedia") === undefined];
+  return /rdoc/i.test(drive.link) ? 3 : faults.filter(Boolean).length;
+}

@@ -1,0 +1,30 @@
+/** Boots a server once from another device: off, medium in, boot override, on. The order is that of Tinkerbell's and Ironic's. */
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
+import type { BootControl, PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+
+/** Throws if the switch cannot do it, before anything is ordered. */
+export function bootControlOf({ boot }: PowerSwitch, { from }: BootOrder): BootControl {
+  if (boot === undefined) throw new Error("it cannot choose the boot device; that takes Redfish or IPMI");
+  if ((from === "image" || from === "eject") && boot.media === undefined)
+    throw new Error("it has no virtual media; that takes Redfish");
+  return boot;
+}
+
+export async function bootOnce(
+  power: PowerSwitch,
+  order: BootOrder,
+  awaitPower: (wanted: "on" | "off") => Promise<PowerReading>,
+): Promise<PowerReading> {
+  const boot = bootControlOf(power, order);
+  if (order.from === "eject") {
+    await boot.media?.eject();
+    return power.read();
+  }
+  await boot.check?.(order);
+  if ((await power.read()).power !== "off") await power.set("off");
+  await awaitPower("off");
+  if (order.from === "image") await boot.once((await boot.media?.insert(order.image)) ?? "cdrom", true);
+  else await boot.once(order.from);
+  await power.set("on");
+  return awaitPower("on");
+}

@@ -1,0 +1,129 @@
+/** The leader's controller of fences: reviews the nodes that a change concerns, and runs the levels that are due. */
+import { beatMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fencing/fence/commands";
+import { Guards } from "@aether/core/internal/fencing/fence/guards";
+import { review, startOf } from "@aether/core/internal/fencing/fence/review";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import type { Step } from "@aether/core/internal/fencing/fence/steps";
+import { fenceStates } from "@aether/core/internal/fencing/fence/transitions";
+import { fencings, levelsOf } from "@aether/core/internal/fencing/levels/state";
+import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { pools } from "@aether/core/internal/workloads/pool/state";
+import { powers } from "@aether/core/internal/fencing/power/state";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import { LevelRun, type FencePorts } from "./level-run.ts";
+
+/** Switches in use at a time. */
+const switchesMax = 64;
+/** In one pass. The guard of the pool reads every agent for each start. */
+const startsMax = 8;
+const newLeaderMs = suspectedMs + beatMs;
+/** A guard depends on other nodes, so any change concerns all open fences. Many of them are reviewed less often. */
+const pauseMsPerFence = 2;
+
+export const fenceController = (ports: FencePorts): NodeController => ({
+  name: "fences",
+  watches: [fences, fencings, agents, members, instances, placements, pools, powers].map(({ name }) => name),
+  gapMs: 100,
+  start: (context) => new Fencer(context, ports),
+});
+
+interface Running {
+  readonly abort: AbortController;
+  readonly usesSwitch: boolean;
+  step?: Step | undefined;
+  done?: Promise<void>;
+}
+
+class Fencer implements Reconciler {
+  readonly #context: ControllerContext;
+  readonly #p: FencePorts;
+  readonly #startsAt: number;
+  readonly #running = new Map<string, Running>();
+  /** Nodes whose level is due, the longest waiting first, and whether it uses a switch. */
+  readonly #due = new Map<string, boolean>();
+  #allAt = -Infinity;
+
+  constructor(context: ControllerContext, ports: FencePorts) {
+    [this.#context, this.#p, this.#startsAt] = [context, ports, ports.timers.now() + newLeaderMs];
+  }
+
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] {
+    const { world } = this.#context;
+    const [guards, behind] = [new Guards(world), new Array<string>()];
+    for (const node of this.#concerned(wakeup)) {
+      if (review(world, guards, node, now) === null) this.#act(node, now);
+      else behind.push(node);
+    }
+    for (const node of behind) this.#due.delete(node);
+    this.#startDue();
+    return behind.flatMap((node, at) =>
+      at % reviewedMax === 0 ? ReviewFences.of(node, { names: behind.slice(at, at + reviewedMax) }) : [],
+    );
+  }
+
+  async stop(): Promise<void> {
+    const running = [...this.#running.values()];
+    for (const { abort } of running) abort.abort();
+    for (const { done } of running) await done;
+  }
+
+  #concerned(wakeup: Wakeup): readonly string[] {
+    const { world, wakeIn } = this.#context;
+    const nodes = new Set([fences, fencings, agents, members].flatMap(({ name }) => changedIds(wakeup, name)));
+    if (wakeup.sweep)
+      for (const { id } of [
+        ...world.all(fences),
+        ...["suspected", "lost"].flatMap((contact) => world.by(agents, "silent", contact)),
+      ])
+        nodes.add(id);
+    const time = this.#p.timers.now();
+    if (time < this.#allAt) wakeIn(this.#allAt - time);
+    else {
+      const open = fenceStates.flatMap((state) => (state === "closed" ? [] : world.by(fences, "state", state)));
+      for (const { id } of open) nodes.add(id);
+      this.#allAt = time + open.length * pauseMsPerFence;
+    }
+    return [...nodes].toSorted();
+  }
+
+  #act(node: string, now: number): void {
+    const { world, wakeIn } = this.#context;
+    const [row, running] = [world.get(fences, node)?.row, this.#running.get(node)];
+    if (running?.step !== undefined && (row?.step !== running.step.step || row.trying === null)) running.abort.abort();
+    if (running !== undefined || row === undefined) return;
+    const isUrgent = row.cause === "operator" || row.state === "acting";
+    const waitMs = Math.max(startOf(world, node, row) - now, isUrgent ? 0 : this.#startsAt - this.#p.timers.now());
+    if (waitMs <= 0) return void this.#due.set(node, (levelsOf(world, node)[row.position]?.type ?? "lease") !== "lease");
+    this.#due.delete(node);
+    wakeIn(waitMs);
+  }
+
+  #startDue(): void {
+    let [starts, switches] = [0, [...this.#running.values()].filter(({ usesSwitch }) => usesSwitch).length];
+    for (const [node, usesSwitch] of this.#due) {
+      if (usesSwitch && switches++ >= switchesMax) continue;
+      if (starts++ === startsMax) return this.#context.wake();
+      const started: Running = { abort: new AbortController(), usesSwitch };
+      this.#due.delete(node);
+      this.#running.set(node, started);
+      started.done = this.#run(node, started);
+    }
+  }
+
+  async #run(node: string, running: Running): Promise<void> {
+    const { submit, wake } = this.#context;
+    if (failpoints.at !== null) await failpoints.at("beforeFenceLevel");
+    const answer = await submit(StartFenceLevel.of(node, {}));
+    running.step = answer.ok ? ((answer.answer ?? undefined) as Step | undefined) : undefined;
+    if (running.step !== undefined) await new LevelRun({ ...this.#p, submit }, node, running.step, running.abort.signal).run();
+    this.#running.delete(node);
+    wake();
+  }
+}

@@ -1,0 +1,115 @@
+/** Carries out one level of a fence, and submits its evidence. */
+import {
+  FailFenceLevel,
+  OrderFencePowerOff,
+  RecordFenceOff,
+  RecordLeaseExpiry,
+} from "@aether/core/internal/fencing/fence/commands";
+import type { Step } from "@aether/core/internal/fencing/fence/steps";
+import { readingsApartMs } from "@aether/core/internal/fencing/fence/times";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { Clock } from "@aether/raft/internal/types";
+import type { Gateway } from "../../cluster/gateway/gateway.ts";
+import type { ControllerContext } from "../../cluster/runner/controller.ts";
+import { awaitPower, pollMs, sleep, tryReading } from "./await-power.ts";
+import type { OpenSwitch, PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+
+export interface FencePorts {
+  readonly timers: Clock;
+  readonly gateway: Pick<Gateway, "barrier">;
+  readonly openSwitch: OpenSwitch;
+}
+
+const barrierMs = 2_000;
+/** How long a switch may stay on after the order, and how long a node that is off may seem to speak. */
+const [obeyMs, silenceMs] = [20_000, 45_000];
+
+/** Only in time: a process that stood still finds the answers to its barrier before the news of another leader. */
+export async function passesBarrier({ timers, gateway }: Pick<FencePorts, "timers" | "gateway">): Promise<boolean> {
+  const askedAt = timers.now();
+  return typeof (await gateway.barrier(barrierMs)) === "number" && timers.now() - askedAt <= barrierMs;
+}
+
+/** The fence or the leadership has moved on. */
+class Overtaken extends Error {}
+
+export class LevelRun {
+  readonly #p: FencePorts & Pick<ControllerContext, "submit">;
+  readonly #node: string;
+  readonly #step: Step;
+  readonly #signal: AbortSignal;
+
+  constructor(p: FencePorts & Pick<ControllerContext, "submit">, node: string, step: Step, signal: AbortSignal) {
+    [this.#p, this.#node, this.#step, this.#signal] = [p, node, step, signal];
+  }
+
+  /** Never fails. */
+  async run(): Promise<void> {
+    let power: PowerSwitch | undefined;
+    try {
+      await failpoints.at?.("afterFenceLevel");
+      if ("waitMs" in this.#step) return await this.#waitOutLease(this.#step.waitMs);
+      power = await this.#p.openSwitch(this.#node, this.#step.power, this.#signal);
+      await this.#prove(power, await this.#switchOff(power));
+      await failpoints.at?.("afterFenceProof");
+    } catch (error) {
+      if (error instanceof Overtaken || this.#signal.aborted) return;
+      const evidence = error instanceof Error ? error.message : String(error);
+      await this.#p.submit(FailFenceLevel.of(this.#node, { step: this.#step.step, evidence }));
+    } finally {
+      await power?.close();
+    }
+  }
+
+  /** The level's start is applied, so this leader renews no lease any more, and no earlier one can. */
+  async #waitOutLease(waitMs: number): Promise<void> {
+    const since = this.#p.timers.now();
+    await this.#sleep(waitMs);
+    await failpoints.at?.("beforeFenceExpiry");
+    await this.#submit(
+      RecordLeaseExpiry.of(this.#node, { step: this.#step.step, waitedMs: Math.round(this.#p.timers.now() - since) }),
+    );
+  }
+
+  async #switchOff(power: PowerSwitch): Promise<PowerReading> {
+    const before = await power.read();
+    if (before.power === "off") return before;
+    const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
+    if (!isOrdered || !(await passesBarrier(this.#p)) || this.#signal.aborted) throw new Overtaken();
+    await failpoints.at?.("beforeFencePowerOff");
+    await power.set("off");
+    await failpoints.at?.("afterFencePowerOff");
+    return awaitPower(power, "off", { timers: this.#p.timers, signal: this.#signal, obeyMs });
+  }
+
+  async #prove(power: PowerSwitch, first: PowerReading): Promise<void> {
+    const record = ({ evidence }: PowerReading) =>
+      this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence }));
+    await record(first);
+    await failpoints.at?.("afterFenceReadOff");
+    await this.#sleep(readingsApartMs);
+    for (const since = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
+      const reading = await tryReading(power, this.#signal);
+      if (reading.power === "failed") {
+        if (this.#p.timers.now() - since < silenceMs) continue;
+        throw new Error(`it cannot be read a second time: ${reading.evidence}`);
+      }
+      if (reading.power !== "off") throw new Error(`it did not stay off: ${reading.evidence}`);
+      if (await record(reading)) return;
+      if (this.#p.timers.now() - since >= silenceMs)
+        throw new Error(`the node still speaks, so this switch is another machine's: ${reading.evidence}`);
+    }
+  }
+
+  async #submit(command: Command): Promise<boolean> {
+    const answer = await this.#p.submit(command);
+    if (!answer.ok) throw new Overtaken();
+    return answer.answer === true;
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    await sleep(this.#p.timers, ms, this.#signal);
+    if (this.#signal.aborted) throw new Overtaken();
+  }
+}

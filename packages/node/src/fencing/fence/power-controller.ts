@@ -1,0 +1,124 @@
+/** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/internal/fencing/power/commands";
+import { settlesAt } from "@aether/core/internal/fencing/power/settling";
+import { powers, switchesOf, type PowerRow } from "@aether/core/internal/fencing/power/state";
+import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
+import { awaitPower, pollMs, sleep } from "./await-power.ts";
+import { bootControlOf, bootOnce } from "./boot-once.ts";
+import { passesBarrier, type FencePorts } from "./level-run.ts";
+import type { PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+
+export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "openSwitch"> {
+  /** This member. */
+  readonly node: string;
+  readonly handOver: () => Promise<unknown>;
+}
+
+/** How long a switch may ignore the order. */
+const obeyMs = 30_000;
+const [switchesMax, handOversMax] = [16, 5];
+
+export const powerController = (ports: PowerPorts): NodeController => ({
+  name: "power",
+  watches: [powers.name, agents.name, members.name],
+  gapMs: 100,
+  start: (context) => {
+    const running = new Map<string, PowerRun>();
+    return {
+      reconcile: ({ due }, now) => {
+        for (const { id, row } of context.world.by(powers, "is", "pending")) {
+          if (running.has(id) || running.size >= switchesMax) continue;
+          const run = new PowerRun({ ...ports, ...context }, id, row);
+          running.set(id, run);
+          void run.done.finally(() => {
+            running.delete(id);
+            context.wake();
+          });
+        }
+        const settled = context.world.by(powers, "is", "settling").flatMap(({ id, row }) => {
+          const waitMs = settlesAt(context.world, id, row) - now;
+          if (waitMs <= 0) return SettlePower.of(id, {});
+          context.wakeIn(waitMs);
+          return [];
+        });
+        return [...settled, ...due.filter(({ noun }) => noun === powers.name).map(({ id }) => ForgetPower.of(id, {}))];
+      },
+      stop: async () => void (await Promise.all(Array.from(running.values(), (run) => run.stop()))),
+    };
+  },
+});
+
+/** It ends with a receipt, or leaves the request pending for the next run. */
+class PowerRun {
+  readonly done: Promise<void>;
+  readonly #p: PowerPorts & ControllerContext;
+  readonly #node: string;
+  readonly #row: PowerRow;
+  readonly #abort = new AbortController();
+  #isOrdered: boolean;
+
+  constructor(p: PowerPorts & ControllerContext, node: string, row: PowerRow) {
+    [this.#p, this.#node, this.#row, this.#isOrdered] = [p, node, row, row.state === "ordered"];
+    this.done = node === p.node && row.action !== "on" ? this.#stepDown() : this.#tryLevels();
+  }
+
+  stop(): Promise<void> {
+    this.#abort.abort();
+    return this.done;
+  }
+
+  /** A leader that cut its own power could write no receipt. */
+  async #stepDown(): Promise<void> {
+    for (let tries = 0; tries < handOversMax && !this.#abort.signal.aborted; tries++) {
+      await this.#p.handOver();
+      await sleep(this.#p.timers, pollMs, this.#abort.signal);
+    }
+    await this.#fail("it leads, and no other member takes over");
+  }
+
+  async #tryLevels(): Promise<void> {
+    const failures: string[] = [];
+    for (const level of switchesOf(this.#p.world, this.#node)) {
+      let power: PowerSwitch | undefined;
+      try {
+        power = await this.#p.openSwitch(this.#node, level, this.#abort.signal);
+        return await this.#switch(power, level.type);
+      } catch (error) {
+        if (this.#abort.signal.aborted) return;
+        failures.push(`${level.type}: ${error instanceof Error ? error.message : String(error)}`);
+        if (this.#row.action === "reset" && this.#isOrdered)
+          return await this.#fail(`the reset may have happened, so it is not repeated; ${failures.at(-1)}`);
+      } finally {
+        await power?.close();
+      }
+    }
+    await this.#fail(failures.join("; ") || "it has no power switch any more");
+  }
+
+  async #switch(power: PowerSwitch, level: PowerLevel["type"]): Promise<void> {
+    const [{ action, requested, boot }, { submit, timers }] = [this.#row, this.#p];
+    const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
+    let reading = await power.read();
+    if (boot !== undefined) bootControlOf(power, boot);
+    else if (action === "reset" && reading.power === "off")
+      return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
+    if (reading.power !== action || boot !== undefined) {
+      const intent = await submit(OrderPower.of(this.#node, fields(reading)));
+      if (!intent.ok || intent.answer !== true || !(await passesBarrier(this.#p))) return;
+      this.#abort.signal.throwIfAborted();
+      this.#isOrdered = true;
+      const reads = (wanted: "on" | "off") => awaitPower(power, wanted, { timers, signal: this.#abort.signal, obeyMs });
+      if (boot === undefined) await power.set(action);
+      reading = await (boot === undefined ? reads(action === "off" ? "off" : "on") : bootOnce(power, boot, reads));
+    }
+    await submit(RecordPower.of(this.#node, fields(reading)));
+  }
+
+  async #fail(evidence: string): Promise<void> {
+    if (!this.#abort.signal.aborted)
+      await this.#p.submit(FailPower.of(this.#node, { request: this.#row.requested.index, evidence }));
+  }
+}

@@ -1,0 +1,163 @@
+/** Serves `aether login` on the port for agents. No certificate leaves before its entry is committed. */
+import { createPublicKey, hash, type KeyObject } from "node:crypto";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import * as Result from "effect/Result";
+import * as Schema from "effect/Schema";
+import { reject } from "@aether/core/internal/kernel/command";
+import { faultsOf } from "@aether/core/internal/kernel/define";
+import { between, text } from "@aether/core/internal/kernel/fields";
+import { RecordLogin } from "@aether/core/internal/identity/login/commands";
+import { noProvider } from "@aether/core/internal/identity/login/decide";
+import { chooseGrant } from "@aether/core/internal/identity/login/grants";
+import { loginPath, type LoginSteps } from "@aether/core/internal/identity/login/protocol";
+import { providerOf } from "@aether/core/internal/identity/login/provider";
+import type { Session } from "@aether/core/internal/identity/login/state";
+import { PersonRole } from "@aether/core/internal/identity/operator/events";
+import { readPoint, submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { sendProblem } from "../../base/http/problem.ts";
+import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
+import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
+import { StrangerLimits } from "./limits.ts";
+import { clientOf, discover, LoginRefused, objectOf, type Client, type Discovery, type LookUpSecret } from "./provider-client.ts";
+
+export interface LoginParts extends OperationDeps {
+  readonly cluster: { readonly id: string; readonly name: string };
+  readonly tls: { authority(): Promise<ClusterCa> };
+  readonly lookUpSecret?: LookUpSecret;
+  readonly onRefused: (what: string, identity: string, address: string) => void;
+}
+
+const bodyBytesMax = 16 * 1024;
+const bodyMs = 5_000;
+/** Four requests to the provider, two read barriers and a write. */
+const answerMs = 45_000;
+const discoveryKeptMs = 60_000;
+
+const [publicKey, port] = [text(1024), between(1, 65_535)];
+const BrowserRequest = Schema.Struct({ publicKey, port, challenge: text(128), state: text(128) });
+const CertificateRequest = Schema.Struct({
+  publicKey,
+  proof: Schema.Union([
+    Schema.Struct({ code: text(8192), verifier: text(128), port }),
+    Schema.Struct({ deviceCode: text(8192) }),
+  ]),
+  role: Schema.optional(PersonRole),
+  tenant: Schema.optional(text(64)),
+});
+
+export class LoginService {
+  readonly #p: LoginParts;
+  readonly #limits = new StrangerLimits();
+  #kept: { readonly key: string; readonly at: number; readonly discovery: Discovery } | null = null;
+
+  constructor(p: LoginParts) {
+    this.#p = p;
+  }
+
+  /** Answers one request, and never rejects. */
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { socket } = request;
+    const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const timer = setTimeout(() => socket.destroy(), answerMs).unref();
+    socket.once("close", () => clearTimeout(timer));
+    try {
+      if (!this.#limits.admits(address, performance.now()))
+        throw new LoginRefused("too_many", "this member gets too many login requests", "try again in a minute");
+      const answer = await this.#step(`${request.method} ${request.url}`, await bodyOf(request), address);
+      response.writeHead(200, { "content-type": "application/json" }).end(`${JSON.stringify(answer)}\n`);
+    } catch (error) {
+      const failed = reject(
+        "not_ready",
+        `${this.#p.node} cannot log people in: ${(error as Error).message}`,
+        "ask another member",
+      );
+      const rejection = error instanceof LoginRefused ? error.rejection : failed;
+      this.#p.onRefused(`login: ${rejection.reason}`, "", address);
+      sendProblem(response, rejection);
+    }
+  }
+
+  async #step(step: string, body: unknown, address: string): Promise<LoginSteps[keyof LoginSteps]["answer"]> {
+    switch (step) {
+      case `POST ${loginPath}/browser`: {
+        const request = parse(BrowserRequest, body);
+        const [provider, discovery] = await this.#provider();
+        return { url: authorizationUrl(provider, discovery, keyOf(request.publicKey), request), issuer: provider.issuer };
+      }
+      case `POST ${loginPath}/device`:
+        return beginDeviceFlow(...(await this.#provider()));
+      case `POST ${loginPath}/certificate`:
+        return this.#certify(parse(CertificateRequest, body), address);
+      default:
+        throw new LoginRefused("not_found", "there is no such step of a login", "use aether login");
+    }
+  }
+
+  async #certify(request: typeof CertificateRequest.Type, from: string): Promise<LoginSteps["certificate"]["answer"]> {
+    const { cluster, node, tls } = this.#p;
+    const key = keyOf(request.publicKey);
+    // The proof can be redeemed only once: a member that cannot finish must leave it to another.
+    const [provider, discovery] = await this.#provider();
+    const ca = await tls.authority();
+    const person = await authenticate(provider, discovery, key, request.proof);
+    if ("pending" in person) return person;
+    const { subject, account, groups } = person;
+    const { issuer, clientId } = provider;
+    const grant = chooseGrant(provider.grants, account, groups, request);
+    if ("rejected" in grant) throw new LoginRefused(grant.reason, grant.message, grant.hint);
+    const id = hash("sha256", `${issuer}\n${subject}`).slice(0, 10);
+    const asked = { caller: { name: node, role: "member" }, requestKey: null, ifMatch: null } as const;
+    const written = await submitCommand(
+      this.#p,
+      asked,
+      RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }),
+    );
+    if ("rejected" in written) throw new LoginRefused(written.reason, written.message, written.hint);
+    // A member refuses a login that it has not applied, and the person's next command may come here.
+    await readPoint(this.#p, "linearizable");
+    const terms = written.answer as Pick<Session, "name" | "role" | "issue" | "until">;
+    const pem = key.export({ type: "spki", format: "pem" }).toString();
+    const certificate = await ca.certify({ clusterId: cluster.id, hosts: [], days: 1, ...terms }, pem);
+    return { cluster: cluster.name, account, certificate, ca: ca.trusted ?? ca.certificate };
+  }
+
+  async #provider(): Promise<[Client, Discovery]> {
+    const index = await readPoint(this.#p, "linearizable");
+    if (typeof index !== "number") throw new LoginRefused(index.reason, index.message, index.hint);
+    const settings = providerOf(this.#p.store.world);
+    if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
+    // Whoever asks is a stranger yet, and learns nothing of the member's files.
+    const provider = await clientOf(settings, this.#p.lookUpSecret).catch(() => {
+      throw new LoginRefused("not_ready", `${this.#p.node} does not have the client's secret`);
+    });
+    const [key, at] = [`${provider.issuer}\n${provider.ca}`, performance.now()];
+    if (this.#kept?.key === key && at - this.#kept.at < discoveryKeptMs) return [provider, this.#kept.discovery];
+    const discovery = await discover(provider);
+    this.#kept = { key, at, discovery };
+    return [provider, discovery];
+  }
+}
+
+async function bodyOf(request: IncomingMessage): Promise<unknown> {
+  if (!(Number(request.headers["content-length"]) <= bodyBytesMax))
+    throw new LoginRefused("too_large", `a login request needs a Content-Length of at most ${bodyBytesMax}`, "use aether login");
+  const timer = setTimeout(() => request.destroy(), bodyMs).unref();
+  const chunks = (await request.toArray().finally(() => clearTimeout(timer))) as Buffer[];
+  return objectOf(Buffer.concat(chunks).toString());
+}
+
+function parse<A>(schema: Schema.Codec<A, unknown>, body: unknown): A {
+  const result = Schema.decodeUnknownResult(schema)(body);
+  if (Result.isSuccess(result)) return result.success;
+  throw new LoginRefused("invalid", faultsOf(result.failure.issue).join("; "), "use aether login");
+}
+
+function keyOf(pem: string): KeyObject {
+  try {
+    const key = createPublicKey(pem);
+    if (key.asymmetricKeyDetails?.namedCurve === "prime256v1") return key;
+  } catch {
+    // Refused below, like a key of another kind.
+  }
+  throw new LoginRefused("invalid", "publicKey is not a P-256 key in PEM", "use aether login");
+}

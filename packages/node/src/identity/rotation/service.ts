@@ -1,0 +1,181 @@
+/** A member's part in a rotation: it follows the row, hands the new key to members that lack it, and gives its receipts. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { TLSSocket } from "node:tls";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { isPersonRole } from "@aether/core/internal/identity/operator/person";
+import { operatorOf } from "@aether/core/internal/identity/operator/view";
+import { AbandonRotation, RecordRotationReceipt } from "@aether/core/internal/identity/rotation/commands";
+import { memberHolders } from "@aether/core/internal/identity/rotation/holders";
+import { rotationRoutes } from "@aether/core/internal/identity/rotation/routes";
+import {
+  hasReceipt,
+  holderId,
+  isBeyondReach,
+  lastRotation,
+  rotationId,
+  rotations,
+  type RotationRow,
+} from "@aether/core/internal/identity/rotation/state";
+import { authoritiesHeader, duties, isRunning } from "@aether/core/internal/identity/rotation/transitions";
+import type { EventStore } from "@aether/store/internal/types";
+import type { Gateway } from "../../cluster/gateway/gateway.ts";
+import { caPin, casIn, issuerIn } from "../../base/pki/ca-bundle.ts";
+import { identityOf } from "../../base/pki/guard.ts";
+import type { MemberCertificate } from "../../base/pki/member-certificate.ts";
+import type { PeerHttp } from "../../cluster/member/peer-http.ts";
+import type { Log } from "../../base/process/log.ts";
+
+export interface RotationParts {
+  readonly node: string;
+  readonly member: number;
+  readonly store: Pick<EventStore, "world" | "onApplied">;
+  readonly gateway: Pick<Gateway, "settle">;
+  readonly tls: MemberCertificate;
+  readonly http: Pick<PeerHttp, "ask">;
+  /** Where this member dials another. */
+  readonly addressOf: (member: number) => string | undefined;
+  readonly log: Log;
+}
+
+const againMs = 1_000;
+const askMs = 3_000;
+/** For requests that are under way on connections of the old CA. */
+const graceMs = 2_000;
+
+export class RotationService {
+  readonly #p: RotationParts;
+  readonly #unsubscribe: () => void;
+  /** Receipts and keys on their way, by holder. */
+  readonly #sending = new Set<string>();
+  readonly #issuers = new WeakMap<object, string | null>();
+  /** The row whose phase this member is in. */
+  #followed: RotationRow | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #turn: Promise<void> = Promise.resolve();
+  #closedFor = 0;
+  #fault = "";
+  #stopped = false;
+
+  constructor(p: RotationParts) {
+    this.#p = p;
+    this.#unsubscribe = p.store.onApplied((changed) => changed?.has(`${rotations.name}/${rotationId}`) !== false && this.wake());
+    this.wake();
+  }
+
+  get followed(): RotationRow | undefined {
+    return this.#followed;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#unsubscribe();
+    clearTimeout(this.#timer);
+  }
+
+  wake(): void {
+    this.#turn = this.#turn.then(() => this.#pass());
+  }
+
+  /** Brings the member's certificates to the row that it has applied. Rejects with why they cannot be. */
+  async follow(): Promise<RotationRow | undefined> {
+    const row = lastRotation(this.#p.store.world);
+    if (row === undefined || !(await this.#p.tls.follow(row))) return undefined;
+    if (this.#followed?.phase !== row.phase && isRunning(row.phase)) this.#p.log.info("rotation", { phase: row.phase });
+    return (this.#followed = row);
+  }
+
+  /** Tells a client which CAs count, and notes a person who has come with a certificate of the new one. */
+  onRequest({ socket }: IncomingMessage, res: ServerResponse): void {
+    const row = this.#followed;
+    if (row === undefined) return;
+    const { signs } = duties[row.phase];
+    const pins = isRunning(row.phase) && signs === "next" && row.phase !== "retiring" ? [row.next, row.previous] : [row[signs]];
+    res.setHeader(authoritiesHeader, pins.map(({ pin }) => pin).join(","));
+    if (!isRunning(row.phase) || signs === "previous") return;
+    const isMoved = this.#issuerOf(socket as TLSSocket, row) === row.next.pin;
+    if (!isMoved && row.phase === "retiring") res.setHeader("connection", "close");
+    const { role, name, issue = 0 } = identityOf(socket);
+    if (isMoved && row.phase === "reissuing" && isPersonRole(role) && operatorOf(this.#p.store.world, name)?.issue === issue)
+      this.record(row, holderId("person", name), issue);
+  }
+
+  /** Records a receipt that is missing. After a failure the next call tries again. */
+  record(row: RotationRow, id: string, incarnation: number): void {
+    const { store, gateway, node } = this.#p;
+    if (hasReceipt(store.world, row, id, incarnation)) return;
+    const command = RecordRotationReceipt.of(id, { number: row.number, phase: row.phase, incarnation });
+    this.#send(`${row.phase} ${id}`, () =>
+      gateway.settle({ command, actor: { name: node, role: "member" }, request: null }, askMs),
+    );
+  }
+
+  async #pass(): Promise<void> {
+    clearTimeout(this.#timer);
+    if (this.#stopped) return;
+    try {
+      const row = await this.follow();
+      if (row !== undefined && isRunning(row.phase)) await this.#doDuties(row);
+      if (row === undefined) this.#abandonIfStuck();
+      this.#fault = "";
+    } catch (error) {
+      const why = error instanceof Error ? error.message : String(error);
+      if (why !== this.#fault) this.#p.log.error("rotation-failed", { why, next: "it is tried again every second" });
+      this.#fault = why;
+    }
+    const phase = lastRotation(this.#p.store.world)?.phase;
+    if (!this.#stopped && (this.#fault !== "" || (phase !== undefined && isRunning(phase))))
+      this.#timer = setTimeout(() => this.wake(), againMs).unref();
+  }
+
+  /** After a recovery with another secret, as on a computer that lacks the cluster's. */
+  #abandonIfStuck(): void {
+    const { store, tls, gateway, node } = this.#p;
+    const [row, pin] = [lastRotation(store.world), caPin(tls.ca)];
+    if (row === undefined || tls.nextKey !== null || !isBeyondReach(row, pin)) return;
+    const command = AbandonRotation.of(rotationId, { number: row.number, pin });
+    this.#send("abandon", () => gateway.settle({ command, actor: { name: node, role: "member" }, request: null }, askMs));
+  }
+
+  async #doDuties(row: RotationRow): Promise<void> {
+    const { tls, node, member } = this.#p;
+    this.#handOn(row);
+    if (row.phase === "retiring" && this.#closedFor !== row.number) {
+      await sleep(graceMs, undefined, { ref: false });
+      await tls.connections.closeUntrusted();
+      this.#closedFor = row.number;
+    }
+    if (!this.#stopped) this.record(row, holderId("member", node), member);
+  }
+
+  /** The key is sent to the addresses in the log and never asked for: whoever has the old secret can make a member's certificate. */
+  #handOn(row: RotationRow): void {
+    const { store, tls, http, node, addressOf, log } = this.#p;
+    const { nextKey } = tls;
+    if (nextKey === null) return;
+    for (const { name } of memberHolders(store.world, row)) {
+      const address = name === node ? undefined : addressOf(store.world.get(members, name)?.row.member ?? 0);
+      if (address === undefined) continue;
+      this.#send(`key ${name}`, async () => {
+        const reply = await http.ask("POST", address, rotationRoutes.routes.key.path, askMs, nextKey);
+        if (reply.ok && reply.status === 409) log.warn("rotation-key-refused", { member: name, why: JSON.stringify(reply.body) });
+      });
+    }
+  }
+
+  #send(what: string, send: () => Promise<unknown>): void {
+    if (this.#sending.has(what)) return;
+    this.#sending.add(what);
+    void send().finally(() => this.#sending.delete(what));
+  }
+
+  /** The new CA's pin if that has signed the peer's certificate. */
+  #issuerOf(socket: TLSSocket, row: RotationRow): string | null {
+    if (!this.#issuers.has(socket)) {
+      const shown = socket.getPeerX509Certificate();
+      const issuer = shown && issuerIn(casIn(row.next.certificate), shown);
+      this.#issuers.set(socket, issuer === undefined ? null : caPin(issuer));
+    }
+    return this.#issuers.get(socket) ?? null;
+  }
+}

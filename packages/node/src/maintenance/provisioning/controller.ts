@@ -1,0 +1,116 @@
+/** The controller of a cluster's cloud machines: connects to the cloud when this member leads, and again when the settings change. */
+import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import {
+  RaiseInstanceCondition,
+  ResolveInstanceCondition,
+} from "@aether/core/internal/cluster/cloud-instance-condition/commands";
+import { managesInstances } from "@aether/core/internal/maintenance/provisioning/plan";
+import { conditionsOf, instanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Wakeup } from "@aether/core/internal/kernel/controller";
+import type { Gateway } from "../../cluster/gateway/gateway.ts";
+import type { Log } from "../../base/process/log.ts";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import { FleetExecutor, plannedNouns, type Cloud, type ExecutorParts } from "./executor.ts";
+
+export interface CloudRequest extends Pick<ExecutorParts, "world" | "submit" | "now"> {
+  /** The configuration in the cluster's row. */
+  readonly machines: unknown;
+}
+
+export interface CloudConnection extends Cloud {
+  readonly close: () => Promise<void>;
+}
+
+export interface CloudPort {
+  /** Or why this member cannot make machines, in words that tell no secret. */
+  connect(request: CloudRequest): Promise<CloudConnection | { readonly why: string }>;
+  /** Calls back when the settings of connections have changed. Returns the unsubscriber. */
+  onChange(changed: () => void): () => void;
+}
+
+export interface InstanceControllerParts {
+  readonly cluster: { readonly name: string };
+  readonly node: string;
+  readonly cloud: CloudPort;
+  readonly gateway: Pick<Gateway, "barrier">;
+  /** Cluster time. */
+  readonly clock: { readonly now: () => number };
+  readonly log: Log;
+  /** For how long this member has known a leader, but for elections. */
+  readonly steadyMs?: () => number;
+}
+
+const caughtUpMs = 2_000;
+/** Until missing credentials are looked for again. */
+const reconnectMs = 60_000;
+
+export const instanceController = (p: InstanceControllerParts): NodeController => ({
+  name: "instances",
+  watches: [clusters.name, instanceConditions.name, entrances.name, ...plannedNouns],
+  // Also the least time between two calls about one node.
+  gapMs: 500,
+  start: (context) => new InstanceReconciler(p, context),
+});
+
+class InstanceReconciler implements Reconciler {
+  readonly #p: InstanceControllerParts;
+  readonly #context: ControllerContext;
+  readonly #unsubscribe: () => void;
+  #connected: { readonly cloud: CloudConnection; readonly executor: FleetExecutor } | null = null;
+  #outdated = false;
+  #connectAt = 0;
+
+  constructor(p: InstanceControllerParts, context: ControllerContext) {
+    this.#p = p;
+    this.#context = context;
+    this.#unsubscribe = p.cloud.onChange(() => {
+      this.#outdated = true;
+      context.wake();
+    });
+  }
+
+  async reconcile(wakeup: Wakeup, now: number): Promise<readonly Command[]> {
+    const { world, wakeIn } = this.#context;
+    const manages = managesInstances(world);
+    if (this.#outdated || !manages) await this.#disconnect();
+    if (!manages) return [];
+    if (this.#connected === null && now >= this.#connectAt) await this.#connect();
+    if (this.#connected === null) wakeIn(this.#connectAt - now);
+    else await this.#connected.executor.pass(wakeup);
+    return [];
+  }
+
+  stop(): Promise<void> {
+    this.#unsubscribe();
+    return this.#disconnect();
+  }
+
+  async #connect(): Promise<void> {
+    const { cluster, node, gateway, clock, log } = this.#p;
+    const { world, submit, isActive } = this.#context;
+    const now = (): number => clock.now();
+    const cloud = await this.#p.cloud.connect({ world, submit, now, machines: theCluster(world)?.row.configuration });
+    if ("why" in cloud) {
+      this.#connectAt = now() + reconnectMs;
+      log.warn("fleet-credentials", { why: cloud.why });
+      const condition = { area: "credentials", tag: "Credentials", code: node, requestId: "", message: cloud.why } as const;
+      await submit(RaiseInstanceCondition.of(cluster.name, condition));
+      return;
+    }
+    if (!isActive()) return cloud.close();
+    const caughtUp = async (): Promise<boolean> => typeof (await gateway.barrier(caughtUpMs)) === "number";
+    const steadyMs = this.#p.steadyMs?.() ?? 0;
+    this.#connected = { cloud, executor: new FleetExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now, steadyMs }) };
+    for (const { area, tag } of conditionsOf(world).troubles)
+      if (tag === "Credentials") await submit(ResolveInstanceCondition.of(cluster.name, { area }));
+  }
+
+  async #disconnect(): Promise<void> {
+    const connected = this.#connected;
+    [this.#connected, this.#outdated, this.#connectAt] = [null, false, 0];
+    await connected?.executor.stop();
+    await connected?.cloud.close();
+  }
+}

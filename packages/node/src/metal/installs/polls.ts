@@ -1,0 +1,126 @@
+/** The installers that wait at this member for their next order. A change costs the polls that it concerns. */
+import { hash } from "node:crypto";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { pollMs, type BootstrapSecrets, type CallAnswer, type Order } from "@aether/core/internal/metal/install-protocol/calls";
+import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { Draft } from "@aether/core/internal/metal/machine/draft";
+import { announceAgain } from "@aether/core/internal/metal/machine/enrollment";
+import { slotsMax } from "@aether/core/internal/metal/machine/limits";
+import { orderOf } from "@aether/core/internal/metal/machine/orders";
+import { machines, type MachineRow } from "@aether/core/internal/metal/machine/state";
+import type { SessionPorts } from "../../cluster/agent-sessions/ports.ts";
+
+type Ports = Pick<SessionPorts, "store" | "timers" | "clock">;
+
+export interface Poll {
+  readonly id: string;
+  readonly key: string;
+  readonly after: unknown;
+  readonly isOpen: () => boolean;
+}
+
+/** After a refused token: this member has not applied what the leader knew. */
+const catchUpMs = 500;
+
+export class OrderPolls {
+  readonly #p: Ports;
+  /** By machine. A newer poll ends the older one. */
+  readonly #parked = new Map<string, (isReplaced: boolean) => void>();
+  /** The machines that lack only a slot, in the order of their coming. */
+  readonly #queue = new Set<string>();
+  /** Tokens that this member is asking for. The leader keeps the limit; this only spares it requests that it would refuse. */
+  #claims = 0;
+  readonly #unwatch: () => void;
+
+  constructor(p: Ports) {
+    this.#p = p;
+    this.#unwatch = p.store.onApplied((changed) => {
+      if (this.#parked.size === 0) return;
+      const ids = changed === null ? [...this.#parked.keys()] : [...changed].flatMap((thing) => machinesOf(p.store.world, thing));
+      for (const id of ids) this.#parked.get(id)?.(false);
+      this.#offerSlots();
+    });
+  }
+
+  stop(): void {
+    this.#unwatch();
+    for (const wake of this.#parked.values()) wake(true);
+  }
+
+  /** `issue` gives the install token for a plan. */
+  async next(poll: Poll, issue: (plan: string) => Promise<string | Rejection>): Promise<CallAnswer<"order"> | Rejection> {
+    const { store, timers, clock } = this.#p;
+    const end = timers.now() + pollMs;
+    for (let isLast = false; ;) {
+      const row = store.world.get(machines, poll.id)?.row;
+      if (row?.boot?.key !== poll.key) return announceAgain;
+      const d = Draft.toRead(store.world, poll.id, clock.now());
+      const { until = Infinity, ...next } = orderOf(d);
+      // What the controller is about to record is no order yet.
+      const isSettled = d.events.length === 0;
+      let waitMs = Math.min(end - timers.now(), until - clock.now());
+      if (next.order === "plan" && isSettled && poll.isOpen() && (row.grant !== null || this.#freeSlots() > 0)) {
+        this.#claims++;
+        const installToken = await issue(next.plan.digest).finally(() => this.#claims--);
+        if (typeof installToken === "string") return tagged(planOrder(next.plan, row, { installToken }));
+        if (installToken.reason !== "too_many" && installToken.reason !== "stale") return installToken;
+        waitMs = Math.min(waitMs, catchUpMs);
+      }
+      const answer = tagged(
+        next.order === "plan" ? { order: "wait", reason: next.reason, next: next.next } : isSettled ? next : pending,
+      );
+      if (isLast || timers.now() >= end || !poll.isOpen() || (isSettled && answer.tag !== poll.after)) {
+        this.#offerSlots();
+        return answer;
+      }
+      isLast = await this.#park(poll.id, waitMs, next.order === "plan");
+    }
+  }
+
+  /** Resolves with true when the poll is to end. */
+  #park(id: string, waitMs: number, needsSlot: boolean): Promise<boolean> {
+    this.#parked.get(id)?.(true);
+    return new Promise((resolve) => {
+      const wake = (isReplaced: boolean): void => {
+        cancel();
+        this.#parked.delete(id);
+        this.#queue.delete(id);
+        resolve(isReplaced);
+      };
+      const cancel = this.#p.timers.after(Math.max(1, waitMs), () => wake(false));
+      this.#parked.set(id, wake);
+      if (needsSlot) this.#queue.add(id);
+    });
+  }
+
+  #freeSlots(): number {
+    const { world } = this.#p.store;
+    return slotsMax(world) - world.countBy(machines, "slot", "taken") - this.#claims;
+  }
+
+  #offerSlots(): void {
+    let free = this.#queue.size === 0 ? 0 : this.#freeSlots();
+    for (const id of this.#queue) {
+      if (free-- <= 0) return;
+      this.#parked.get(id)?.(false);
+    }
+  }
+}
+
+/** Whose order a change of this thing may change. */
+function machinesOf(world: World, thing: string): readonly string[] {
+  const [noun, id = ""] = thing.split("/", 2);
+  if (noun === agents.name) return world.by(machines, "node", id).map((machine) => machine.id);
+  return noun === machines.name ? [id] : [];
+}
+
+const pending: Order = { order: "wait", reason: "the cluster's next step", next: "" };
+
+function planOrder(plan: Plan, { assignment }: MachineRow, secrets: BootstrapSecrets): Order {
+  if (plan.action === "wipe") return { order: "wipe", plan, secrets };
+  return assignment === null ? pending : { order: "install", assignment, plan, secrets };
+}
+
+const tagged = (order: Order): CallAnswer<"order"> => ({ ...order, tag: hash("sha256", JSON.stringify(order)).slice(0, 16) });

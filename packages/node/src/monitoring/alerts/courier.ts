@@ -1,0 +1,169 @@
+/** Serves one receiver for one leadership, one step at a time. Its own times are monotonic. */
+import { alerts, type Alert } from "@aether/core/internal/monitoring/alert/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import {
+  OrderNotification,
+  RecordHeartbeat,
+  RecordNotification,
+  RecordReceiverTest,
+} from "@aether/core/internal/monitoring/receiver/commands";
+import { clusterOf } from "@aether/core/internal/monitoring/receiver/decide";
+import type { Message } from "@aether/core/internal/monitoring/receiver/events";
+import { standingOf } from "@aether/core/internal/monitoring/receiver/news";
+import { receivers, type ReceiverRow } from "@aether/core/internal/monitoring/receiver/state";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import { keyOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
+import type { Clock } from "@aether/raft/internal/types";
+import { BackOff } from "../../cluster/runner/back-off.ts";
+import type { ControllerContext } from "../../cluster/runner/controller.ts";
+
+/** One that has arrived may have a fault too, when some of its addresses were refused. */
+export interface Outcome {
+  readonly arrived: boolean;
+  readonly fault: string;
+}
+
+export interface CourierPorts {
+  readonly timers: Pick<Clock, "now">;
+  readonly gateway: { barrier(withinMs: number): Promise<unknown> };
+  /** Never rejects. */
+  readonly deliver: (target: Target, notification: Notification, signal: AbortSignal) => Promise<Outcome>;
+}
+
+const retryMs = [5_000, 300_000] as const;
+/** A message that has failed for so long makes way for one that is up to date. */
+const abandonMs = 3_600_000;
+const barrierMs = 2_000;
+/** After a step that the cluster did not let it finish. */
+const pauseMs = 1_000;
+
+/** A shorter fault of all receivers does not stop the heartbeats. */
+const unreachedMs = 300_000;
+
+/** Only the end of the heartbeats can then wake somebody. */
+function reachesNobody(world: World, clusterNow: number): boolean {
+  const told = [...world.all(receivers)].filter(({ row }) => row.paused === null && row.spec.target.type !== "heartbeat");
+  return (
+    told.length > 0 && told.every(({ row }) => row.pending !== null && clusterNow - (row.fault?.since ?? Infinity) > unreachedMs)
+  );
+}
+
+export class Courier {
+  busy: Promise<void> | null = null;
+  readonly #name: string;
+  readonly #p: CourierPorts;
+  readonly #context: ControllerContext;
+  readonly #signal: AbortSignal;
+  readonly #backOff = new BackOff(...retryMs);
+  /** The revision and the delivery that these times were found for. */
+  #known = { revision: -1, delivered: -1 };
+  #newsAt = Infinity;
+  #remindAt = Infinity;
+  #beatAt = -Infinity;
+  #notBefore = -Infinity;
+  /** What has arrived and is not recorded yet must not be sent again. */
+  #arrived: { readonly index: number; readonly outcome: Outcome } | null = null;
+
+  constructor(name: string, ports: CourierPorts, context: ControllerContext, signal: AbortSignal) {
+    [this.#name, this.#p, this.#context, this.#signal] = [name, ports, context, signal];
+  }
+
+  /** `changed` is null when any alert may have. */
+  pass(row: ReceiverRow, changed: readonly Alert[] | null, clusterNow: number): void {
+    const now = this.#p.timers.now();
+    this.#schedule(row, changed, now, clusterNow);
+    if (this.busy !== null) return;
+    const { at, step } = this.#next(row, now, clusterNow);
+    const waitMs = Math.max(at, this.#notBefore) - now;
+    if (waitMs > 0) return this.#context.wakeIn(waitMs);
+    this.busy = step().then((isDone) => {
+      [this.busy, this.#notBefore] = [null, this.#p.timers.now() + (isDone ? 0 : pauseMs)];
+      this.#context.wake();
+    });
+  }
+
+  #schedule(row: ReceiverRow, changed: readonly Alert[] | null, now: number, clusterNow: number): void {
+    const known = { revision: row.revision, delivered: row.delivered?.index ?? 0 };
+    const isRevised = known.revision !== this.#known.revision;
+    const isFresh = isRevised || known.delivered !== this.#known.delivered;
+    if (isRevised) this.#backOff.done();
+    if (isFresh) [this.#known, this.#newsAt, this.#remindAt, this.#beatAt] = [known, Infinity, Infinity, -Infinity];
+    const { groupMs, repeatMs } = row.spec;
+    // The log's time may be ahead of the clock, so no wait is longer than its whole span.
+    const after = (at: number, spanMs: number): number => now + Math.min(spanMs, at + spanMs - clusterNow);
+    for (const alert of isFresh || changed === null ? this.#context.world.all(alerts) : changed) {
+      const standing = standingOf(row, alert);
+      if (standing !== null && "at" in standing) this.#newsAt = Math.min(this.#newsAt, after(standing.at, groupMs));
+      else if (standing?.is === "unanswered" && repeatMs > 0)
+        this.#remindAt = Math.min(this.#remindAt, after(row.delivered?.at ?? 0, repeatMs));
+    }
+  }
+
+  /** A step resolves with whether it came to its end. */
+  #next(row: ReceiverRow, now: number, clusterNow: number): { readonly at: number; readonly step: () => Promise<boolean> } {
+    const { spec, test, pending } = row;
+    const [name, { target }] = [this.#name, spec];
+    const empty = (at: number): Message => ({ cluster: clusterOf(this.#context.world), at, groups: [] });
+    if (test?.fault === null)
+      return {
+        at: now,
+        step: () =>
+          this.#send(test.index, empty(test.at), ({ fault }) => RecordReceiverTest.of(name, { request: test.index, fault })),
+      };
+    if (row.paused !== null) return { at: Infinity, step: () => Promise.resolve(true) };
+    if (target.type === "heartbeat") {
+      const step = () => {
+        this.#beatAt = now + target.everyMs;
+        if (reachesNobody(this.#context.world, clusterNow)) return Promise.resolve(true);
+        return this.#send(null, empty(clusterNow), ({ fault }) => RecordHeartbeat.of(name, { fault }));
+      };
+      return { at: this.#beatAt, step };
+    }
+    if (pending === null) return { at: Math.min(this.#newsAt, this.#remindAt), step: () => this.#order(now) };
+    const isStale = row.fault !== null && clusterNow - pending.message.at > abandonMs;
+    const record = ({ arrived, fault }: Outcome) => {
+      if (arrived) this.#backOff.done();
+      else this.#backOff.failed(this.#p.timers.now());
+      if (!arrived && isStale) this.#known = { ...this.#known, delivered: -1 };
+      return RecordNotification.of(name, {
+        request: pending.index,
+        outcome: arrived ? "delivered" : isStale ? "abandoned" : "failed",
+        fault,
+      });
+    };
+    return { at: this.#backOff.until, step: () => this.#send(pending.index, pending.message, record) };
+  }
+
+  async #order(now: number): Promise<boolean> {
+    const reminder = now >= this.#remindAt;
+    [this.#newsAt, this.#remindAt] = [Infinity, Infinity];
+    const answer = await this.#context.submit(OrderNotification.of(this.#name, { reminder }));
+    // The times are found anew: there may have been nothing to say after all, or the message may never arrive.
+    this.#known = { ...this.#known, delivered: -1 };
+    return answer.ok && this.#context.world.get(receivers, this.#name)?.row.pending != null;
+  }
+
+  /** `index`: of the intent; a heartbeat has none. */
+  async #send(
+    index: number | null,
+    message: Message,
+    receipt: (outcome: Outcome) => Parameters<ControllerContext["submit"]>[0],
+  ): Promise<boolean> {
+    const { world, isActive, submit } = this.#context;
+    let outcome = this.#arrived?.index === index ? this.#arrived.outcome : undefined;
+    if (outcome === undefined) {
+      // A leader that has been replaced must stay quiet: the next one may have sent it, and a heartbeat says that a quorum stands.
+      if (typeof (await this.#p.gateway.barrier(barrierMs)) !== "number" || !isActive()) return false;
+      const row = world.get(receivers, this.#name)?.row;
+      if (row === undefined) return true;
+      const key = keyOf(message, index ?? 0);
+      outcome = await this.#p.deliver(
+        row.spec.target,
+        { key, receiver: this.#name, message, incidents: row.incidents },
+        this.#signal,
+      );
+      if (index !== null && outcome.arrived) this.#arrived = { index, outcome };
+    }
+    return !this.#signal.aborted && (await submit(receipt(outcome))).ok;
+  }
+}

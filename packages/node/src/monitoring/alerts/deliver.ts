@@ -1,0 +1,101 @@
+/** Makes one attempt to reach a receiver. A fault names codes only: an address may be a secret, and an answer may repeat one. */
+import { open, OutboundFault } from "@aether/cloud/internal/http/outbound";
+import { BadProxySetting } from "@aether/cloud/internal/http/proxy";
+import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
+import type { Target } from "@aether/core/internal/monitoring/receiver/target";
+import { jsonOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
+import { alertCommandTopic, commandMs, runAlertCommand } from "../../agent/monitoring/alert-command.ts";
+import { version } from "../../base/process/version.ts";
+import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
+import type { Outcome } from "./courier.ts";
+import { requestsFor, type OutgoingRequest } from "./requests.ts";
+
+export interface DeliveryParts {
+  readonly node: string;
+  /** Holds this member's folder `alert-commands`. */
+  readonly home: string;
+  readonly lookUp: (reference: string) => Promise<string>;
+  readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+}
+
+const attemptMs = 15_000;
+
+export async function deliver(
+  parts: DeliveryParts,
+  declared: Target,
+  notification: Notification,
+  signal: AbortSignal,
+): Promise<Outcome> {
+  try {
+    const target = await withValues(declared, parts.lookUp);
+    if (target.type === "command") await runCommand(parts, target, notification, signal);
+    else if (target.type === "email") {
+      trustSystemAuthorities();
+      return await (await import("./mail.ts")).sendMail(target, notification, attemptMs, signal);
+    } else for (const request of requestsFor(target, notification, Date.now())) await send(request, target.ca, signal);
+    return { arrived: true, fault: "" };
+  } catch (error) {
+    return { arrived: false, fault: (error as Error).message };
+  }
+}
+
+async function withValues(target: Target, lookUp: DeliveryParts["lookUp"]): Promise<Target> {
+  const entries = Object.entries(target).map(async ([key, value]) => {
+    if (!["url", "secret", "token", "password"].includes(key) || !String(value).startsWith("${")) return [key, value];
+    const text = await lookUp(String(value));
+    if (text.trim() === "") throw new Error(`${String(value)} is empty`);
+    return [key, key === "password" ? text : text.trim()];
+  });
+  return Object.fromEntries(await Promise.all(entries)) as Target;
+}
+
+const statusHints: Readonly<Record<number, string>> = {
+  401: "check the token",
+  403: "check the token and what it may do",
+  404: "check the address",
+  429: "it limits the rate",
+};
+
+const codeTexts: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "the connection is refused",
+  ENOTFOUND: "its name does not resolve",
+  ETIMEDOUT: `it does not answer within ${attemptMs / 1_000} s`,
+  ERR_INVALID_CHAR: "its token has characters that a header cannot carry",
+};
+
+/** Redirects are not followed: credentials go only where an operator has sent them. */
+function send({ method, url, headers, body }: OutgoingRequest, ca: string | undefined, signal: AbortSignal): Promise<void> {
+  const address = URL.parse(url);
+  if (address === null || !["http:", "https:"].includes(address.protocol))
+    throw new Error("its address is no http:// or https:// URL");
+  const request = { method, headers: { ...headers, "user-agent": `aether/${version}` }, body, ca, signal };
+  return open(address, { ...request, withinMs: attemptMs, bytesMax: 0 }).then(
+    (answer) => {
+      const code = answer.destroy().statusCode ?? 0;
+      const hint = code >= 300 && code < 400 ? "redirects are not followed" : statusHints[code];
+      if (code < 200 || code >= 300) throw new Error(`it answers with status ${code}${hint === undefined ? "" : `; ${hint}`}`);
+    },
+    (error: NodeJS.ErrnoException) => {
+      const { code = "no code" } = error;
+      if (error instanceof BadProxySetting || (error instanceof OutboundFault && code === "ERR_PROXY")) throw error;
+      const hint = /CERT|SIGNATURE/.test(code) ? "; for an authority of your own give --ca" : "";
+      throw new Error(codeTexts[code] ?? `the request fails (${code})${hint}`);
+    },
+  );
+}
+
+async function runCommand(
+  parts: DeliveryParts,
+  { program, node }: Target & { type: "command" },
+  notification: Notification,
+  signal: AbortSignal,
+): Promise<void> {
+  const order = { program, message: jsonOf(notification) };
+  if (node === undefined)
+    return runAlertCommand(parts.home, order, signal).catch((error: Error) => {
+      throw new Error(`on member ${parts.node}: ${error.message}`);
+    });
+  const [reply] = await parts.askAgents({ names: [node], topic: alertCommandTopic, body: order, withinMs: commandMs + 5_000 });
+  if (reply === undefined) throw new Error(`agent ${node} does not answer`);
+  if (reply.fault !== undefined) throw new Error(`on agent ${node}: ${reply.fault}`);
+}

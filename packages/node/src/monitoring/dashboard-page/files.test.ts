@@ -1,0 +1,35 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { bundlePage } from "./bundle.ts";
+import { pageFiles } from "./files.ts";
+
+it("every file that the page names is served", async () => {
+  const files = await pageFiles();
+  const named = [...String(files.get("/")?.body).matchAll(/(?:src|href)="([^"]+)"/g)].map(([, path]) => path ?? "");
+  expect(named.toSorted()).toEqual(["/icon.svg", "/page.css", "/page.js"]);
+  expect(named.filter((path) => !files.has(path))).toEqual([]);
+  expect(files.get("/page.js")?.type).toBe("text/javascript; charset=utf-8");
+});
+
+it("the first screen parses under 100 KB of JavaScript, and all of it is sent in under 60 KB", async () => {
+  const files = await pageFiles();
+  const scripts = [...files].filter(([path]) => path.endsWith(".js"));
+  const first = scripts.filter(([path]) => !path.startsWith("/plot-"));
+  expect(first.reduce((sum, [, { body }]) => sum + body.length, 0)).toBeLessThan(100_000);
+  expect(scripts.reduce((sum, [, { gzip }]) => sum + gzip.length, 0)).toBeLessThan(60_000);
+});
+
+it("the page takes no code from other packages than the paths of the API", async () => {
+  const inputs = Object.keys((await bundlePage()).metafile?.inputs ?? {});
+  expect(inputs).toContain("packages/node/page/main.ts");
+  const allowed = /^packages\/node\/page\/|^packages\/core\/src\/api\/client-paths\.ts$|node_modules\/(preact|uplot)\//;
+  expect(inputs.filter((path) => !allowed.test(path))).toEqual([]);
+});
+
+it("no source of the page turns text into markup", () => {
+  const folder = join(import.meta.dirname, "../../../page");
+  const sources = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => /\.tsx?$/.test(file));
+  const markup = /innerHTML|outerHTML|insertAdjacentHTML|document\.write|DOMParser|createContextualFragment/i;
+  expect(sources.filter((file) => markup.test(readFileSync(join(folder, file), "utf8")))).toEqual([]);
+});

@@ -1,0 +1,142 @@
+/** A member's two ways in for browsers: a port of their own, and tunnels through the API's port. */
+import { once } from "node:events";
+import { createServer as createHttpServer, type Server } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
+import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { dashboardOriginOf, dashboardPortOf } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { dashboards } from "@aether/core/internal/identity/dashboard-login/state";
+import { isLoopback, parseAddress, type HostPort } from "@aether/core/internal/kernel/address";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { joinedMembers } from "@aether/core/internal/cluster/member/state";
+import { WebSocketServer } from "ws";
+import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
+import { tunnelStream } from "../../cluster/client/tunnel-stream.ts";
+import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
+import type { Log } from "../../base/process/log.ts";
+import { readOpenFilesMax } from "../../base/process/usage.ts";
+import type { SocketRequest } from "../../cluster/server/handler.ts";
+import { Sessions, type SessionParts } from "./sessions.ts";
+import { Site, type SiteParts } from "./site.ts";
+
+export interface DashboardParts extends SessionParts, Omit<SiteParts, "sessions" | "onError"> {
+  /** Of the member's API. */
+  readonly listen: HostPort;
+  readonly advertise: string;
+  readonly tls: TlsMaterial;
+  readonly log: Log;
+}
+
+const connectionsMax = 512;
+const checkMs = 1_000;
+const limits = {
+  maxHeaderSize: 16 * 1024,
+  headersTimeout: 10_000,
+  requestTimeout: 30_000,
+  keepAliveTimeout: 30_000,
+  connectionsCheckingInterval: 5_000,
+};
+
+export class DashboardService {
+  readonly sessions: Sessions;
+  readonly #p: DashboardParts;
+  readonly #site: Site;
+  /** Where plain HTTP is served; null for a member that others reach over a network. */
+  readonly #loopback: string | null;
+  readonly #websockets = new WebSocketServer({ ...hopOptions, noServer: true });
+  readonly #tunnelled = createHttpServer(limits);
+  readonly #timer: NodeJS.Timeout;
+  #close: (() => void) | null = null;
+  #fault: string | null = null;
+  #settled: Promise<void> = Promise.resolve();
+  #stopped = false;
+
+  constructor(p: DashboardParts) {
+    this.#p = p;
+    const host = parseAddress(p.advertise)?.host ?? "";
+    this.#loopback = isLoopback(host) ? host : null;
+    this.sessions = new Sessions(p);
+    this.#site = new Site({
+      ...p,
+      sessions: this.sessions,
+      onError: (error) => p.log.warn("dashboard-failed", { why: String(error) }),
+    });
+    this.#site.serve(this.#tunnelled, { scheme: "http", origins: () => [] });
+    this.#timer = setInterval(() => void this.place(), checkMs).unref();
+    void this.place();
+  }
+
+  /** Opens or closes the port as the rows demand, and tells how it is then. */
+  async place(): Promise<{ readonly origin: string | null; readonly fault: string | null }> {
+    await (this.#settled = this.#settled.then(() => this.#follow()));
+    return { origin: this.#close === null ? null : dashboardOriginOf(this.#p.advertise), fault: this.#fault };
+  }
+
+  /** The certificate opens the tunnel. What comes through it needs a session like any other request of a browser. */
+  tunnel({ req, socket, head, call }: SocketRequest): Rejection | void {
+    if (this.#websockets.clients.size >= connectionsMax)
+      return reject("too_many", `this member has ${connectionsMax} tunnels to the dashboard`, "ask another member");
+    this.#websockets.handleUpgrade(req, socket, head, (ws) => {
+      this.#tunnelled.emit("connection", Object.assign(tunnelStream(keepAlive(ws)), { remoteAddress: call.address }));
+    });
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    clearInterval(this.#timer);
+    for (const ws of this.#websockets.clients) ws.terminate();
+    void this.place();
+  }
+
+  /** A port on loopback stays open, so that a page whose session has ended can say what to do. */
+  async #follow(): Promise<void> {
+    const { world } = this.#p.store;
+    const isNeeded = (): boolean =>
+      this.#loopback === null
+        ? world.by(dashboards, "is", "direct").some((stored) => this.sessions.isLive(stored))
+        : this.#close !== null || world.count(dashboards) > 0;
+    if (this.#stopped || !isNeeded()) {
+      this.#close?.();
+      [this.#close, this.#fault] = [null, null];
+    } else if (this.#close === null) await this.#listen();
+  }
+
+  /** A member whose port is taken goes on. */
+  async #listen(): Promise<void> {
+    const { listen, log, store } = this.#p;
+    const port = dashboardPortOf(listen.port);
+    const scheme = this.#loopback === null ? "https" : "http";
+    const origins = (): string[] =>
+      joinedMembers(store.world)
+        .flatMap(({ address }) => dashboardOriginOf(address) ?? [])
+        .filter((origin) => origin.startsWith(`${scheme}:`));
+    try {
+      const server = scheme === "http" ? createHttpServer(limits) : this.#secureServer();
+      const sockets = new Set<Duplex>();
+      server.on("connection", (socket: Socket) => sockets.add(socket.once("close", () => sockets.delete(socket))));
+      server.maxConnections = Math.min(connectionsMax, Math.floor((readOpenFilesMax() ?? Infinity) / 16));
+      this.#site.serve(server, { scheme, origins });
+      await once(server.listen({ host: this.#loopback ?? listen.host, port }), "listening");
+      server.on("error", ({ message }) => log.warn("dashboard-failed", { why: message }));
+      this.#close = () => {
+        server.close();
+        for (const socket of sockets) socket.destroy();
+      };
+      this.#fault = null;
+      log.info("listening-for-browsers", { port });
+    } catch (error) {
+      const why = `cannot listen for browsers on port ${port}: ${(error as Error).message}`;
+      if (why !== this.#fault)
+        log.warn("dashboard-port-closed", { why, next: "free the port, or use aether dashboard --forward" });
+      this.#fault = why;
+    }
+  }
+
+  /** It asks for no certificate: browsers would ask their users to choose one. */
+  #secureServer(): Server {
+    const { tls } = this.#p;
+    const server = createHttpsServer({ ...limits, ...serverTls(tls), requestCert: false, rejectUnauthorized: false });
+    const hasChanged = watchMaterial(tls);
+    return server.prependListener("connection", () => hasChanged() && server.setSecureContext(serverTls(tls)));
+  }
+}

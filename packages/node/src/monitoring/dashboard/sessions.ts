@@ -1,0 +1,137 @@
+/** Makes links, turns them into sessions, and tells whose token a request carries (docs/internals/dashboard.md). */
+import { hash, randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  CreateDashboardLink,
+  EndDashboardSession,
+  OpenDashboardSession,
+} from "@aether/core/internal/identity/dashboard-login/commands";
+import { linkRefusal } from "@aether/core/internal/identity/dashboard-login/decide";
+import { ttlMsDefault } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
+import { dashboards, isValid, type DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Stored } from "@aether/core/internal/kernel/world";
+import type { PersonRole } from "@aether/core/internal/identity/operator/person";
+import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { StrangerLimits } from "../../identity/login/limits.ts";
+
+/** What a certificate says of its holder. */
+export interface Person {
+  readonly name: string;
+  readonly role: PersonRole;
+  readonly issue: number;
+  readonly notAfter: number;
+}
+
+export interface SessionParts extends OperationDeps {
+  /** Cluster time. */
+  readonly clock: () => number;
+  /** Why this member refuses the person's certificate, or null. */
+  readonly refusalOf: (person: Person) => Rejection | null;
+}
+
+export type Session = Stored<DashboardRow>;
+
+/** ID.INDEX.SECRET. The index is that of the entry with the secret's hash: a member that has not applied it cannot judge yet. */
+const credentialPattern = /^([0-9a-f]{12})\.(\d{1,15})\.([\w-]{43})$/;
+const catchUpMs = 2_000;
+/** Anybody can name an index, in any number of pipelined requests. */
+const waitingMax = 256;
+
+const signedOut = reject(
+  "unauthenticated",
+  "this browser is not signed in, or its session has ended",
+  "make a new link: aether dashboard",
+);
+const behind = reject("not_ready", "this member does not know the session yet", "ask again, or ask another member");
+
+const drawSecret = (): string => randomBytes(32).toString("base64url");
+const hashOf = (secret: string): string => hash("sha256", secret, "hex");
+
+export class Sessions {
+  readonly #p: SessionParts;
+  readonly #limits = new StrangerLimits();
+  #waiting = 0;
+
+  constructor(p: SessionParts) {
+    this.#p = p;
+  }
+
+  async createLink(person: Person, wanted: LinkRequest): Promise<Omit<LinkAnswer, "origin" | "fault"> | Rejection> {
+    const { role = person.role, ttlMs = ttlMsDefault, direct = false } = wanted;
+    if (role === "operator" && person.role !== "operator")
+      return reject("forbidden", `${person.name} is a viewer, and cannot make an operator's link`, "leave out --role");
+    if (direct && person.role !== "operator")
+      return reject("forbidden", `${person.name} is a viewer, and cannot have the members open a port`, "leave out --direct");
+    if (!this.#limits.admits(person.name, performance.now()))
+      return reject("too_many", "too many links were asked for", "wait a minute");
+    const [id, secret] = [randomBytes(6).toString("hex"), drawSecret()];
+    const written = await this.#submit(CreateDashboardLink.of(id, { ...person, role, ttlMs, direct, hash: hashOf(secret) }));
+    if ("rejected" in written) return written;
+    await this.#catchUp(written.index);
+    const { until } = written.answer as { readonly until: number };
+    return { id, name: person.name, role, code: `${id}.${written.index}.${secret}`, expires: until };
+  }
+
+  /** Only a code that this member's own rows accept reaches the leader, which decides who was first. */
+  async signIn(code: string, from: string): Promise<{ readonly token: string; readonly row: DashboardRow } | Rejection> {
+    const link = await this.#find(code, "link");
+    if ("rejected" in link) return link === signedOut ? linkRefusal : link;
+    const secret = drawSecret();
+    const written = await this.#submit(OpenDashboardSession.of(link.id, { linkHash: link.row.hash, hash: hashOf(secret), from }));
+    if ("rejected" in written) return written;
+    return {
+      token: `${link.id}.${written.index}.${secret}`,
+      row: { ...link.row, ...(written.answer as { readonly until: number }) },
+    };
+  }
+
+  authenticate(token: string): Promise<Session | Rejection> {
+    return this.#find(token, "session");
+  }
+
+  /** Whether a session that was authenticated before still holds. */
+  holds({ id, row }: Session): boolean {
+    return !("rejected" in this.#judge(id, row.hash, "session"));
+  }
+
+  /** Of a link too. A row stays until its time is over, also when its person has lost access. */
+  isLive(stored: Session): boolean {
+    return !("rejected" in this.#judge(stored.id, stored.row.hash, stored.row.state));
+  }
+
+  async signOut({ id }: Session): Promise<Rejection | null> {
+    const written = await this.#submit(EndDashboardSession.of(id, {}));
+    if ("rejected" in written) return written.reason === "not_found" ? null : written;
+    await this.#catchUp(written.index);
+    return null;
+  }
+
+  async #find(credential: string, state: DashboardRow["state"]): Promise<Session | Rejection> {
+    const [, id, index, secret = ""] = credentialPattern.exec(credential) ?? [];
+    if (id === undefined) return signedOut;
+    return (await this.#catchUp(Number(index))) ? this.#judge(id, hashOf(secret), state) : behind;
+  }
+
+  /** The hash is public, so comparing it need not take constant time. */
+  #judge(id: string, secretHash: string, state: DashboardRow["state"]): Session | Rejection {
+    const { store, clock, refusalOf } = this.#p;
+    const stored = store.world.get(dashboards, id);
+    if (stored?.row.state !== state || stored.row.hash !== secretHash || !isValid(store.world, stored, clock())) return signedOut;
+    return refusalOf(stored.row) ?? stored;
+  }
+
+  async #catchUp(index: number): Promise<boolean> {
+    const { store } = this.#p;
+    if (store.applied >= index || this.#waiting >= waitingMax) return store.applied >= index;
+    this.#waiting++;
+    for (let waitedMs = 0; store.applied < index && waitedMs < catchUpMs; waitedMs += 20) await sleep(20);
+    this.#waiting--;
+    return store.applied >= index;
+  }
+
+  #submit(command: Command): ReturnType<typeof submitCommand> {
+    return submitCommand(this.#p, { caller: { name: this.#p.node, role: "member" }, requestKey: null, ifMatch: null }, command);
+  }
+}

@@ -1,0 +1,163 @@
+/** Answers browsers: the page's files, sign-in, and the API's routes under the route policy, as the session's person. */
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
+import { sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
+import { admitCaller, type Call, type HttpsServerOptions } from "../../cluster/server/https-server.ts";
+import { browserRefusal, corsHeaders, guardHeaders, pagePolicy, preflightHeaders, tokenOf, type Entry } from "./browser-rules.ts";
+import { sessionRoutes } from "./session-routes.ts";
+import type { Session, Sessions } from "./sessions.ts";
+
+export interface SiteParts extends Pick<HttpsServerOptions, "onRequest" | "onUpgrade" | "onRefused"> {
+  readonly cluster: string;
+  readonly sessions: Sessions;
+  /** By their paths. */
+  readonly files: () => Promise<
+    ReadonlyMap<string, { readonly type: string; readonly etag: string } & Record<"body" | "gzip", Uint8Array>>
+  >;
+  readonly onError: (error: unknown) => void;
+}
+
+const signInBytesMax = 1_024;
+const checkMs = 250;
+
+export class Site {
+  readonly #p: SiteParts;
+  /** Answers and websockets that are under way. */
+  readonly #open = new Map<ServerResponse | Duplex, Session>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(p: SiteParts) {
+    this.#p = p;
+  }
+
+  serve(server: Server, entry: Entry): void {
+    const failed = (socket: Duplex) => (error: unknown) => {
+      socket.destroy();
+      this.#p.onError(error);
+    };
+    server.on("clientError", (_error, socket) => socket.destroy());
+    server.on("request", (req, res) => {
+      this.#request(req, res, entry).then((refusal) => refusal && sendProblem(res, refusal), failed(req.socket));
+    });
+    server.on("upgrade", (req, socket, head) => {
+      socket.on("error", () => socket.destroy());
+      const refuse = (refusal: Rejection): void =>
+        refuseUpgrade(
+          socket.once("finish", () => socket.destroy()),
+          refusal,
+        );
+      this.#upgrade(req, socket, head, entry).then((refusal) => refusal && refuse(refusal), failed(socket));
+    });
+  }
+
+  async #request(req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Rejection | void> {
+    res.setHeaders(new Map(Object.entries(guardHeaders)));
+    const refusal = browserRefusal(req.headers, entry);
+    if (refusal !== null) return refusal;
+    res.setHeaders(new Map(Object.entries(corsHeaders(req.headers))));
+    if (req.method === "OPTIONS") return void res.writeHead(204, preflightHeaders).end();
+    const [path = ""] = (req.url ?? "").split("?");
+    if (path === sessionPath && req.method === "POST") return this.#signIn(req, res, entry);
+    if (path !== sessionPath && !path.startsWith("/v1/")) return this.#sendFile(path, req, res, entry);
+    const session = await this.#p.sessions.authenticate(tokenOf(req.headers));
+    if ("rejected" in session) return session;
+    if (path === sessionPath) {
+      if (req.method === "DELETE") return (await this.#p.sessions.signOut(session)) ?? sendJson(res, {});
+      return req.method === "GET"
+        ? sendJson(res, this.#describe(session.row, entry))
+        : reject("invalid", `${path} takes GET, POST, DELETE`);
+    }
+    const call = this.#admit(req, res, session);
+    if (call === null || "rejected" in call) return call ?? undefined;
+    this.#p.onRequest(req, res, call);
+  }
+
+  async #upgrade(req: IncomingMessage, socket: Duplex, head: Buffer, entry: Entry): Promise<Rejection | void> {
+    const session = browserRefusal(req.headers, entry) ?? (await this.#p.sessions.authenticate(tokenOf(req.headers)));
+    const call = "rejected" in session ? session : this.#admit(req, socket, session);
+    if (call === null || "rejected" in call) return call ?? undefined;
+    this.#p.onUpgrade(req, socket, head, call);
+  }
+
+  /** Null when the browser has gone meanwhile. What is admitted ends with its session. */
+  #admit(req: IncomingMessage, answer: ServerResponse | Duplex, session: Session): Call | Rejection | null {
+    if (answer.destroyed || req.socket.destroyed) return null;
+    const call = admitCaller(req, { name: session.row.name, role: session.row.role }, this.#p.onRefused);
+    if ("rejected" in call) return call;
+    if (!sessionRoutes.has(call.route))
+      return reject(
+        "forbidden",
+        `a session of the dashboard may not ${call.route.method} ${call.route.path}`,
+        "use the command line",
+      );
+    this.#open.set(answer, session);
+    this.#timer ??= setInterval(() => this.#closeEnded(), checkMs).unref();
+    answer.once("close", () => this.#open.delete(answer));
+    return call;
+  }
+
+  #closeEnded(): void {
+    for (const [answer, session] of this.#open) if (!this.#p.sessions.holds(session)) answer.destroy();
+    if (this.#open.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  async #signIn(req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Rejection | void> {
+    const code = await codeIn(req);
+    if (code === null) return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
+    const from = (req.socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const opened = await this.#p.sessions.signIn(code, from);
+    if (!("rejected" in opened))
+      return sendJson(res, { ...this.#describe(opened.row, entry), token: opened.token } satisfies SignInAnswer);
+    if (opened.reason === "unauthenticated") this.#p.onRefused("dashboard: invalid link", "", from);
+    return opened;
+  }
+
+  #describe({ name, role, until }: DashboardRow, { origins }: Entry): SessionAnswer {
+    return { name, role, expires: until, cluster: this.#p.cluster, origins: origins() };
+  }
+
+  async #sendFile(
+    path: string,
+    { method, headers }: IncomingMessage,
+    res: ServerResponse,
+    entry: Entry,
+  ): Promise<Rejection | void> {
+    const file = method === "GET" || method === "HEAD" ? (await this.#p.files()).get(path) : undefined;
+    if (file === undefined)
+      return reject("not_found", "the dashboard has no such file", "open the link that aether dashboard prints");
+    const head = { "content-security-policy": pagePolicy(entry.origins()), "cache-control": "no-cache", etag: file.etag };
+    if (headers["if-none-match"] === file.etag) return void res.writeHead(304, head).end();
+    const isPacked = /\bgzip\b/.test(headers["accept-encoding"] ?? "");
+    const body = isPacked ? file.gzip : file.body;
+    res.writeHead(200, {
+      ...head,
+      "content-type": file.type,
+      "content-length": body.length,
+      ...(isPacked && { "content-encoding": "gzip" }),
+    });
+    res.end(body);
+  }
+}
+
+async function codeIn(req: IncomingMessage): Promise<string | null> {
+  if (
+    !(Number(req.headers["content-length"]) <= signInBytesMax) ||
+    !/^application\/json\b/i.test(req.headers["content-type"] ?? "")
+  )
+    return null;
+  try {
+    const { code } = JSON.parse(Buffer.concat((await req.toArray()) as Buffer[]).toString()) as { readonly code?: unknown };
+    return typeof code === "string" ? code : null;
+  } catch {
+    return null;
+  }
+}
+
+function sendJson(res: ServerResponse, body: object): void {
+  res.setHeader("content-type", "application/json").end(JSON.stringify(body));
+}

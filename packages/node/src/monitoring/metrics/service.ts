@@ -1,0 +1,93 @@
+/** All metrics of a running member, and their export by OTLP while the log names a collector. */
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import type { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
+import { collectorOf, metricsExports } from "@aether/core/internal/monitoring/metrics-export/state";
+import type { Log } from "../../base/process/log.ts";
+import { version } from "../../base/process/version.ts";
+import type { NodeController } from "../../cluster/runner/controller.ts";
+import type { MemberSecrets } from "../../workloads/secrets/service.ts";
+import { BiddingMetrics } from "./bidding.ts";
+import { gauge } from "./kinds.ts";
+import { otlpRequest } from "./otlp-json.ts";
+import { postOtlp } from "./otlp-post.ts";
+import type { Metric } from "./text-format.ts";
+
+export interface MetricsParts extends Pick<NodeFile, "cluster" | "node"> {
+  readonly secrets: Pick<MemberSecrets, "lookUp">;
+  readonly log: Log;
+  readonly read: () => readonly Metric[];
+}
+
+const exportMs = 10_000;
+
+export class MetricsService {
+  readonly bidding = new BiddingMetrics();
+  readonly #p: MetricsParts;
+  /** Why the last export failed; null when it did not; undefined while there is none. */
+  #fault: string | null | undefined;
+
+  constructor(p: MetricsParts) {
+    this.#p = p;
+  }
+
+  all(): readonly Metric[] {
+    const failing = this.#fault === undefined ? null : Number(this.#fault !== null);
+    return [
+      ...this.#p.read(),
+      ...this.bidding.metrics(),
+      gauge("aether_otlp_failing", "1 while this member's metrics do not reach the collector.", failing),
+    ];
+  }
+
+  /** Values are cumulative, so a failed export is not repeated: the next one has it all. */
+  readonly controller: NodeController = {
+    name: "otlp",
+    runsOn: "member",
+    watches: [metricsExports.name],
+    start: ({ world, wakeIn }) => {
+      const stopped = new AbortController();
+      return {
+        reconcile: async () => {
+          const collector = collectorOf(world);
+          if (collector === null) this.#fault = undefined;
+          else {
+            await this.export(collector, stopped.signal);
+            wakeIn(collector.everyMs);
+          }
+          return [];
+        },
+        stop: () => stopped.abort(),
+      };
+    },
+  };
+
+  /** Resolves with the fault, or null. */
+  async export(collector: Collector, stopped?: AbortSignal): Promise<string | null> {
+    const timeout = AbortSignal.timeout(exportMs);
+    const fault = await this.#send(collector, AbortSignal.any([timeout, stopped ?? timeout])).then(
+      () => null,
+      (error: Error) => (timeout.aborted ? `it gave no answer within ${exportMs / 1_000} s` : error.message),
+    );
+    if (fault !== null && fault !== this.#fault && stopped?.aborted !== true)
+      this.#p.log.warn("otlp-failed", { url: collector.url, why: fault });
+    return (this.#fault = fault);
+  }
+
+  async #send(collector: Collector, signal: AbortSignal): Promise<void> {
+    const { cluster, node, secrets } = this.#p;
+    const headers: Record<string, string> = {};
+    for (const { name, value } of collector.headers) headers[name] = (await secrets.lookUp(value, "alert")).trim();
+    const resource = {
+      "service.name": "aether",
+      "service.namespace": cluster.name,
+      "service.instance.id": node.name,
+      "service.version": version,
+    };
+    await postOtlp(
+      collector,
+      headers,
+      otlpRequest(this.all(), { resource, since: performance.timeOrigin, now: Date.now() }),
+      signal,
+    );
+  }
+}

@@ -1,0 +1,59 @@
+/** Handlers of the overview, its stream, and the search in the log. */
+import type { ServerResponse } from "node:http";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { FleetView } from "@aether/core/internal/monitoring/overview/fleet-view";
+import { overviewRoutes } from "@aether/core/internal/monitoring/overview/routes";
+import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
+import { readTurns } from "@aether/store/internal/turns";
+import type { OperationDeps } from "../../cluster/gateway/operations.ts";
+import { wholeNumber } from "../../base/http/events-feed.ts";
+import { pastOf } from "../history/handlers.ts";
+import type { Past, PastWorld } from "../history/past.ts";
+import { handle, handleRaw, type Handler } from "../../cluster/server/handler.ts";
+import { liveLimits, type LiveOverview } from "./live.ts";
+import { newestEntries, searchLog } from "./search.ts";
+
+export interface OverviewHandlerParts extends OperationDeps {
+  readonly overview: LiveOverview;
+  readonly past: Past;
+}
+
+const searchesMax = 8;
+const { routes } = overviewRoutes;
+
+export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
+  let searches = 0;
+  return [
+    handleRaw(routes.get, async (d, request) => {
+      const then = await pastOf(d.past, request);
+      if (then !== null && "rejected" in then) return then;
+      const body = then === null ? await d.overview.read() : JSON.stringify(await overviewOf(d, then));
+      request.res.setHeader("content-type", "application/json").end(body);
+      return undefined;
+    }),
+    handleRaw(routes.stream, ({ overview }, { res, call }) => follow(overview, res, call.url.searchParams)),
+    handle(routes.moments, ({ past }, { query }) => past.moments(query)),
+    handle(routes.search, async ({ store, registry }, { query }) => {
+      if (searches >= searchesMax) return reject("too_many", `${searchesMax} searches run at this member`, "try again");
+      searches++;
+      return searchLog(store, registry, query).finally(() => searches--);
+    }),
+  ];
+}
+
+function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchParams): Rejection | void {
+  const after = wholeNumber(query, "after", 0, Number.MAX_SAFE_INTEGER) ?? 0;
+  if (typeof after !== "number") return after;
+  if (overview.isFull)
+    return reject("too_many", `${liveLimits.readersMax} overviews are open at this member`, "ask another member");
+  res.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
+  if (res.req.method === "HEAD") res.end();
+  else overview.follow(res, after);
+}
+
+async function overviewOf({ store, node }: OverviewHandlerParts, { world, index, at }: PastWorld): Promise<Overview> {
+  const view = new FleetView(world);
+  await readTurns.run(view.update(null, []));
+  const parts = view.parts({ member: node, index, sight: undefined });
+  return { index, now: at, ...parts, nodes: view.nodes, entries: await newestEntries(store, 0, index) };
+}

@@ -1,0 +1,105 @@
+/** Reads the log backwards, a bounded part at a time. */
+import { isCovered } from "@aether/core/internal/monitoring/alert/state";
+import type { DomainEvent, RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
+import { firstAfter } from "../history/times.ts";
+
+export type LogSource = Pick<EventStore, "applied" | "entries" | "stats">;
+
+/** The events of an entry that are wanted; null when the entry is not. */
+type Filter = (entry: RecordedEntry) => readonly DomainEvent[] | null;
+
+export interface SearchQuery {
+  readonly q?: string;
+  readonly noun?: string;
+  readonly for?: string;
+  readonly actor?: string;
+  readonly since?: number;
+  readonly until?: number;
+  readonly before?: number;
+  readonly after?: number;
+  readonly limit?: number;
+}
+
+const eventsMax = 10;
+const eventCharsMax = 2_048;
+const windowEntries = 128;
+const pageBytes = 256 * 1024;
+const newestMax = 50;
+/** Pages of the log that one search reads, and one look at the newest entries. */
+const pagesMax = { search: 400, newest: 8 };
+
+export async function searchLog(store: LogSource, registry: Registry, query: SearchQuery): Promise<Found> {
+  const [index, { first }] = [store.applied, store.stats()];
+  const from = query.since === undefined ? first : await firstAfter(store, query.since - 1, first, index);
+  const end = query.until === undefined ? index + 1 : await firstAfter(store, query.until, first, index);
+  const range = { from: Math.max(from, (query.after ?? 0) + 1), before: Math.min(end, query.before ?? end) };
+  return { index, first, ...(await scan(store, range, filterOf(registry, query), query.limit ?? newestMax, pagesMax.search)) };
+}
+
+/** Oldest first, of those after one index up to another. */
+export async function newestEntries(store: LogSource, after: number, upTo: number): Promise<readonly BriefEntry[]> {
+  const isNews: Filter = ({ events }) => (events.some(({ type }) => type !== "CheckpointRecorded") ? events : null);
+  const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, isNews, newestMax, pagesMax.newest);
+  return entries.toReversed();
+}
+
+async function scan(store: LogSource, range: Record<"from" | "before", number>, filter: Filter, limit: number, pages: number) {
+  const entries: BriefEntry[] = [];
+  const from = (): number => Math.max(1, range.from, store.stats().first);
+  let { before } = range;
+  for (let pagesLeft = pages; before > from() && entries.length < limit && pagesLeft > 0;) {
+    const start = Math.max(from(), before - windowEntries);
+    const found: BriefEntry[] = [];
+    for (let next = start; next < before; pagesLeft--) {
+      await readTurns.next();
+      const page = await store.entries(next, before - next, pageBytes);
+      if ("compacted" in page || page.entries.length === 0) return { entries, next: null };
+      for (const entry of page.entries) {
+        if (readTurns.due) await readTurns.next();
+        const events = filter(entry);
+        if (events !== null) found.push(briefOf(entry, events));
+      }
+      next = page.next;
+    }
+    entries.push(...found.toReversed().slice(0, limit - entries.length));
+    before = entries.length === limit ? (entries.at(-1)?.index ?? start) : start;
+  }
+  return { entries, next: before > from() ? before : null };
+}
+
+function filterOf(registry: Registry, { q = "", noun = "", actor = "", for: wanted = "" }: SearchQuery): Filter {
+  const words = folded(q).split(/\s+/).filter(Boolean);
+  const things = new Set(wanted.split(",").filter(Boolean));
+  const patterns = [...things].filter((thing) => thing.includes("*"));
+  const isWanted = (thing: string): boolean => things.size === 0 || things.has(thing) || isCovered(patterns, thing);
+  return ({ actor: { role, name }, cause, events }) => {
+    if (actor !== "" && ![role, name, `${role}:${name}`].includes(folded(actor))) return null;
+    const head = folded(`${role}:${name} ${cause}`);
+    const missing = words.filter((word) => !head.includes(word));
+    if (events.length === 0) return noun === "" && things.size === 0 && missing.length === 0 ? events : null;
+    const matching = events.filter((event) => {
+      const its = registry.nounOf(event.type)?.name;
+      if ((noun !== "" && its !== folded(noun)) || !isWanted(`${its}/${event.id}`)) return false;
+      const text = missing.length === 0 ? "" : folded(`${its}/${event.id} ${JSON.stringify(event)}`);
+      return missing.every((word) => text.includes(JSON.stringify(word).slice(1, -1)));
+    });
+    return matching.length === 0 ? null : matching;
+  };
+}
+
+const folded = (text: string): string => text.normalize().toLowerCase();
+
+const briefOf = ({ index, at, actor, cause }: RecordedEntry, events: readonly DomainEvent[]): BriefEntry => ({
+  index,
+  at,
+  actor: `${actor.role}:${actor.name}`,
+  cause,
+  events: events
+    .slice(0, eventsMax)
+    .map((event) => (JSON.stringify(event).length <= eventCharsMax ? event : { type: event.type, v: event.v, id: event.id })),
+  omitted: Math.max(0, events.length - eventsMax),
+});

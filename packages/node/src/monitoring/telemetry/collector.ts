@@ -1,0 +1,111 @@
+/** Gathers the samples of all agents at one member: those of its own sessions, and those that the other members have. */
+import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
+import {
+  measureNames,
+  measuresOf,
+  type Measures,
+  type NodeSample,
+  type SampleFeed,
+  type SampleRound,
+} from "@aether/core/internal/monitoring/telemetry/measures";
+import { readTurns } from "@aether/store/internal/turns";
+import type { Reply } from "../../cluster/agent-sessions/questions.ts";
+
+/** Name, age, and the measures in the order of the answer's `measures`. */
+type SampleLine = readonly [string, number, ...(number | null)[]];
+
+/** The answer of GET /v1/peer/samples. It names its columns, so that a later release can add some. */
+interface PeerSamples {
+  readonly measures: readonly string[];
+  readonly samples: readonly SampleLine[];
+}
+
+export interface CollectorPorts {
+  /** Of the agents that have a session here. */
+  readonly names: () => readonly string[];
+  readonly newest: (names: readonly string[]) => Promise<readonly Reply[]>;
+  /** One answer for each other member; null for one that gave none. */
+  readonly askOthers: () => Promise<readonly unknown[]>;
+  /** Monotonic. */
+  readonly now: () => number;
+}
+
+/** A sample that is older says nothing about the present. */
+const ageMsMax = 30_000;
+/** The members ask at the same time, and share one reading. */
+const sharedMs = 2_000;
+const parsedPerStep = 16;
+
+export class Collector implements SampleFeed {
+  latest: SampleRound | null = null;
+  readonly #p: CollectorPorts;
+  readonly #listeners = new Set<(round: SampleRound) => void>();
+  #own: { readonly at: number; readonly samples: Promise<PeerSamples> } | null = null;
+
+  constructor(p: CollectorPorts) {
+    this.#p = p;
+  }
+
+  onRound(listener: (round: SampleRound) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  own(): Promise<PeerSamples> {
+    const now = this.#p.now();
+    if (this.#own === null || now - this.#own.at > sharedMs) this.#own = { at: now, samples: this.#readOwn() };
+    return this.#own.samples;
+  }
+
+  async round(at: number): Promise<void> {
+    const [own, others] = await Promise.all([this.own(), this.#p.askOthers()]);
+    const answers = [own, ...others.filter(isPeerSamples)];
+    const samples = new Map<string, NodeSample>();
+    for (const answer of answers) await readTurns.run(merge(answer, samples));
+    this.latest = { at, samples, complete: answers.length === others.length + 1 };
+    for (const listener of this.#listeners) listener(this.latest);
+  }
+
+  async #readOwn(): Promise<PeerSamples> {
+    const names = this.#p.names();
+    const samples: SampleLine[] = [];
+    for (let from = 0; from < names.length; from += parsedPerStep) {
+      if (readTurns.due) await readTurns.next();
+      for (const { name, ageMs = 0, body } of await this.#p.newest(names.slice(from, from + parsedPerStep))) {
+        const values = ageMs > ageMsMax ? null : valuesOf(body);
+        if (values !== null) samples.push([name, ageMs, ...values]);
+      }
+    }
+    return { measures: measureNames, samples };
+  }
+}
+
+/** Null for what is no telemetry. Checking the result costs a fraction of checking the whole sample against its Schema. */
+function valuesOf(body: unknown): readonly (number | null)[] | null {
+  try {
+    const measures = measuresOf(body as Telemetry);
+    return measureNames.map((measure) =>
+      Number.isFinite(measures[measure]) ? Math.round((measures[measure] ?? 0) * 100) / 100 : null,
+    );
+  } catch {
+    return null;
+  }
+}
+
+function isPeerSamples(answer: unknown): answer is PeerSamples {
+  const { measures, samples } = (answer ?? {}) as Partial<PeerSamples>;
+  return Array.isArray(measures) && Array.isArray(samples);
+}
+
+/** A member may still hold the session that its agent has given up: the youngest sample counts. */
+function* merge({ measures: order, samples }: PeerSamples, into: Map<string, NodeSample>): Generator<void, void, undefined> {
+  const places = measureNames.map((measure) => [measure, order.includes(measure) ? 2 + order.indexOf(measure) : -1] as const);
+  for (const line of samples) {
+    const [name, ageMs] = line;
+    if (ageMs >= (into.get(name)?.ageMs ?? Infinity)) continue;
+    const measures: Partial<Record<keyof Measures, number | null>> = {};
+    for (const [measure, place] of places) measures[measure] = typeof line[place] === "number" ? line[place] : null;
+    into.set(name, { name, ageMs, measures: measures as Measures });
+    yield;
+  }
+}

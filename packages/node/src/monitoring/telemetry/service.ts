@@ -1,0 +1,139 @@
+/** Runs the rounds of samples at a member, keeps their history, and answers for it. */
+import { join } from "node:path";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { fillPath } from "@aether/core/internal/kernel/route";
+import { keptMeasureNames, roundMs, type SampleRound } from "@aether/core/internal/monitoring/telemetry/measures";
+import { telemetryRoutes, type Series } from "@aether/core/internal/monitoring/telemetry/routes";
+import type { EventStore } from "@aether/store/internal/types";
+import type { PeerHttp } from "../../cluster/member/peer-http.ts";
+import type { Log } from "../../base/process/log.ts";
+import { growthLeft } from "../../base/process/spare-disk.ts";
+import { handle, handleRaw, type Handler } from "../../cluster/server/handler.ts";
+import { Collector, type CollectorPorts } from "./collector.ts";
+import { History } from "./history.ts";
+
+export interface TelemetryParts extends Pick<CollectorPorts, "names" | "newest"> {
+  readonly dataDir: string;
+  readonly store: Pick<EventStore, "world">;
+  /** It is closed with the service. */
+  readonly http: PeerHttp;
+  /** Where the other members are dialled. */
+  readonly others: () => readonly string[];
+  /** Cluster time. */
+  readonly clock: () => number;
+  readonly log: Pick<Log, "warn">;
+}
+
+interface SeriesQuery {
+  readonly from?: number;
+  readonly to?: number;
+  readonly lastMs?: number;
+  readonly own?: "true" | "false";
+}
+
+const askMs = { samples: 4_000, series: 1_500 };
+/** Into its step, so that no member's clock puts a round into the one before. */
+const roundOffsetMs = 1_000;
+const readsMax = 32;
+
+export class TelemetryService {
+  readonly feed: Collector;
+  readonly #p: TelemetryParts;
+  readonly #history: History;
+  #timer: NodeJS.Timeout | undefined;
+  /** Null while nothing is being written. */
+  #writing: Promise<void> | null;
+  /** One read at a time: the log needs the threads that read files, too. */
+  #reading: Promise<unknown>;
+  #reads = 0;
+  #stopped = false;
+  #fault = "";
+
+  constructor(p: TelemetryParts) {
+    this.#p = p;
+    this.feed = new Collector({
+      ...p,
+      now: () => performance.now(),
+      askOthers: () => this.#askOthers(telemetryRoutes.routes.samples.path, askMs.samples),
+    });
+    this.#history = new History(join(p.dataDir, "telemetry"), { growthLeft, onFault: (error) => this.#warn(error) });
+    this.#reading = this.#writing = this.#write(this.#history.open());
+    this.feed.onRound((round) => this.#record(round));
+    this.#schedule();
+  }
+
+  async series(name: string, query: SeriesQuery): Promise<Series | Rejection> {
+    const now = this.#p.clock();
+    const { to = now, lastMs = 3_600_000, from = Math.max(0, to - lastMs) } = query;
+    if (this.#p.store.world.get(agents, name) === undefined)
+      return reject("not_found", `there is no agent ${name}, and only agents measure`, "aether node list --role agent");
+    if (from > to) return reject("invalid", "`from` is after `to`", "both are Unix milliseconds");
+    if (this.#reads >= readsMax) return reject("too_many", `${readsMax} series are being read at this member`, "try again");
+    this.#reads++;
+    const reading = this.#reading.then(() => this.#history.series(name, { from, to, now })).finally(() => this.#reads--);
+    this.#reading = reading.catch(() => undefined);
+    const own = await reading;
+    // The last step may be waiting for its round.
+    if (query.own === "true" || !own.cpu.slice(0, -1).includes(null)) return own;
+    const path = `${fillPath(telemetryRoutes.routes.series.path, () => encodeURIComponent(name))}?own=true&from=${from}&to=${to}`;
+    return ((await this.#askOthers(path, askMs.series)) as readonly (Series | null)[]).reduce(filledFrom, own);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    clearTimeout(this.#timer);
+    this.#p.http.close();
+    await this.#writing;
+    await this.#write(this.#history.save());
+  }
+
+  #schedule(): void {
+    const { clock, store } = this.#p;
+    const run = async (): Promise<void> => {
+      if (store.world.countBy(agents, "standing", "active") > 0)
+        await this.feed.round(clock()).catch((error: Error) => this.#warn(error));
+      if (!this.#stopped) this.#schedule();
+    };
+    this.#timer = setTimeout(() => void run(), roundMs + roundOffsetMs - (clock() % roundMs)).unref();
+  }
+
+  /** A disk that hangs costs rounds of the history, and holds up no other listener. */
+  #record({ at, samples }: SampleRound): void {
+    if (!this.#stopped) this.#writing ??= this.#write(this.#history.record(Math.floor(at), samples.values()));
+  }
+
+  #write(work: Promise<void>): Promise<void> {
+    return work.catch((error: Error) => this.#warn(error)).finally(() => (this.#writing = null));
+  }
+
+  #askOthers(path: string, withinMs: number): Promise<readonly unknown[]> {
+    const ask = async (address: string): Promise<unknown> => {
+      const reply = await this.#p.http.ask("GET", address, path, withinMs);
+      return reply.ok && reply.status === 200 ? reply.body : null;
+    };
+    return Promise.all(this.#p.others().map(ask));
+  }
+
+  #warn({ message }: Error): void {
+    if (message !== this.#fault) this.#p.log.warn("telemetry-not-kept", { why: message });
+    this.#fault = message;
+  }
+}
+
+/** Only where `own` has no value. */
+function filledFrom(own: Series, other: Series | null): Series {
+  if (other?.stepMs !== own.stepMs) return own;
+  const shift = ((own.times[0] ?? 0) - (other.times[0] ?? 0)) / own.stepMs;
+  const columns = keptMeasureNames.map(
+    (name) => [name, own[name].map((value, at) => value ?? other[name][at + shift] ?? null)] as const,
+  );
+  return { ...own, ...Object.fromEntries(columns) };
+}
+
+export const telemetryHandlers: readonly Handler<TelemetryService>[] = [
+  handle(telemetryRoutes.routes.series, (telemetry, { params, query }) => telemetry.series(params.name, query)),
+  handleRaw(telemetryRoutes.routes.samples, async ({ feed }, { res }) => {
+    res.setHeader("content-type", "application/json").end(JSON.stringify(await feed.own()));
+  }),
+];

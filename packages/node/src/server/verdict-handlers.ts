@@ -1,8 +1,0 @@
-import { verdictRoutes } from "@aether/core/internal/monitoring/health/routes";
-import { verdictOf, type MemberSight } from "@aether/core/internal/monitoring/health/verdict";
-import type { EventStore } from "@aether/store/internal/types";
-import { handle, type Handler } from "./handler.ts";
-
-export const verdictHandlers: readonly Handler<{ readonly store: EventStore; readonly sight: { now(): MemberSight } }>[] = [
-  handle(verdictRoutes.routes.get, ({ store, sight }) => verdictOf(store.world, store.applied, sight.now())),
-];

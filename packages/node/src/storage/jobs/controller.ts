@@ -1,0 +1,117 @@
+/** The leader's controller of jobs on volumes: it takes their steps, keeps their schedules, and asks for bids where a job needs a node. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { bidTopic, bidVersion, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { specOfVolume } from "@aether/core/internal/workloads/scheduler/replicas";
+import { dispatchOf, requestOf } from "@aether/core/internal/storage/backup/dispatch";
+import { reviewVolume } from "@aether/core/internal/storage/backup/review";
+import { catalogs } from "@aether/core/internal/storage/backup/state";
+import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/internal/storage/job/commands";
+import { parentOf, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
+import { Candidates } from "../../workloads/scheduler/candidates.ts";
+import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+
+const [bidMs, retryMs] = [2_000, 5_000];
+const askingMax = 8;
+
+export const volumeJobController = (ports: AuctionPorts): NodeController => ({
+  name: "volume-jobs",
+  watches: [volumeJobs, catalogs, volumes, workloads, placements, agents, fences, generations].map(({ name }) => name),
+  start: (context) => new VolumeJobs(context, ports),
+});
+
+class VolumeJobs implements Reconciler {
+  readonly #context: ControllerContext;
+  readonly #p: AuctionPorts;
+  readonly #world: World;
+  readonly #candidates: Candidates;
+  /** Jobs that need bids, and when to ask. Infinity while the nodes are being asked. */
+  readonly #homeless = new Map<string, number>();
+  /** The next pass throws them, so that the runner logs them and backs off. */
+  readonly #errors: unknown[] = [];
+
+  constructor(context: ControllerContext, ports: AuctionPorts) {
+    [this.#context, this.#p, this.#world] = [context, ports, context.world];
+    this.#candidates = new Candidates(context.world);
+  }
+
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] {
+    if (this.#errors.length > 0) throw this.#errors.pop();
+    const world = this.#world;
+    if (!isSettled(world)) return [];
+    const commands: Command[] = [];
+    for (const volume of new Set(this.#concerned(wakeup))) {
+      if (reviewVolume(world, volume, now, "").length > 0) commands.push(ReviewVolumeJobs.of(volume, {}));
+      for (const { id, row } of world.by(volumeJobs, "volume", volume))
+        if (row.state === "queued" && !this.#homeless.has(id)) this.#homeless.set(id, 0);
+    }
+    let asking = [...this.#homeless.values()].filter((at) => at === Infinity).length;
+    for (const [id, at] of this.#homeless) {
+      if (at === Infinity) continue;
+      const job = world.get(volumeJobs, id);
+      const dispatch = job?.row.state === "queued" ? dispatchOf(world, job) : undefined;
+      const waitMs = at - this.#p.timers.now();
+      if (job === undefined || dispatch === undefined || !("among" in dispatch)) this.#homeless.delete(id);
+      else if (waitMs > 0) this.#context.wakeIn(waitMs);
+      else if (asking++ < askingMax) void this.#assign(job, dispatch.among);
+    }
+    return commands;
+  }
+
+  /** Ids of volumes. */
+  #concerned(wakeup: Wakeup): readonly string[] {
+    const world = this.#world;
+    const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
+    const ofJobs = (jobs: Iterable<VolumeJob>) => Array.from(jobs, ({ row }) => row.volume);
+    if (wakeup.sweep || changed(generations).length > 0)
+      return [
+        ...[...world.all(volumes), ...world.all(catalogs)].map(({ id }) => id),
+        ...ofJobs(world.all(volumeJobs)),
+      ].toSorted();
+    // Any job may wait for a node, or for another job's end.
+    const hasEnded = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.endedAt != null);
+    const isNews = hasEnded || changed(agents).length > 0 || changed(fences).length > 0;
+    return [
+      ...changed(volumes),
+      ...changed(catalogs),
+      ...changed(volumeJobs).map(parentOf),
+      ...wakeup.due.flatMap(({ noun, id }) => (noun === catalogs.name ? id : [])),
+      ...(changed(placements).length > 0 ? ofJobs(world.by(volumeJobs, "open", "staged")) : []),
+      ...changed(workloads).flatMap((name) => [
+        ...[...world.by(volumes, "workload", name), ...world.by(catalogs, "workload", name)].map(({ id }) => id),
+        ...ofJobs(world.by(volumeJobs, "workload", name)),
+      ]),
+      ...(isNews ? ofJobs(world.by(volumeJobs, "open", "yes")) : []),
+    ];
+  }
+
+  async #assign(job: VolumeJob, among: readonly string[] | null): Promise<void> {
+    this.#homeless.set(job.id, Infinity);
+    try {
+      const constraints = specOfVolume(this.#world, job.row.volume)?.constraints;
+      if (constraints === undefined) return;
+      const { pool } = constraints;
+      this.#candidates.refreshAll();
+      const names = among ?? this.#candidates.select(constraints).nodes;
+      const requests = [{ pool, ...requestOf(this.#world, job) }];
+      const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
+      const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
+      const bids = Object.fromEntries(names.map((name) => [name, replies.find((reply) => reply.name === name)?.body ?? null]));
+      await this.#context.submit(AssignVolumeJob.of(job.id, { bids }));
+    } catch (error) {
+      this.#errors.push(error);
+    } finally {
+      this.#homeless.set(job.id, this.#p.timers.now() + retryMs);
+      this.#context.wake();
+    }
+  }
+}

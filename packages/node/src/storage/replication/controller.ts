@@ -1,0 +1,163 @@
+/** The leader's controller of replicated volumes: it finds replicas, has copies made when they are due, and promotes within `max_loss`. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import {
+  answers,
+  lossOf,
+  replicationOf,
+  reviewReplica,
+  specOfVolume,
+  userOfVolume,
+  workloadOfVolume,
+} from "@aether/core/internal/workloads/scheduler/replicas";
+import { rivalOf } from "@aether/core/internal/workloads/scheduler/rival";
+import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/storage/volume/commands";
+import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
+import { needsIn } from "@aether/core/internal/workloads/secret/needs";
+import type { Replication } from "@aether/core/internal/workloads/spec/spec";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { reasonOf } from "../../agent/workloads/tasks/record.ts";
+import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
+import { Candidates } from "../../workloads/scheduler/candidates.ts";
+import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import type { Copied, CopyRequest } from "./relay.ts";
+
+export interface ReplicationPorts extends AuctionPorts {
+  readonly copyVolume: (request: CopyRequest, signal: AbortSignal) => Promise<Copied>;
+}
+
+const stepsMax = 8;
+const bidMs = 2_000;
+const [retryMs, retryMsMax] = [1_000, 300_000];
+const assignMsMax = 15_000;
+/** A stream that stays open while a disk hangs must not hold its place for ever. The next copy goes on with the chunks of this one. */
+const copyMsMax = 6 * 3_600_000;
+
+export const replicationController = (ports: ReplicationPorts): NodeController => ({
+  name: "volume-replicas",
+  watches: [volumes, workloads, placements, agents, fences, generations].map(({ name }) => name),
+  gapMs: 250,
+  start: (context) => new Replicas(context, ports),
+});
+
+class Replicas implements Reconciler {
+  readonly #context: ControllerContext;
+  readonly #p: ReplicationPorts;
+  readonly #world: World;
+  readonly #candidates: Candidates;
+  /** The volumes that have or want a replica, in the order of their turns, with their failures in a row under the order of this index. */
+  readonly #watched = new Map<string, { readonly index: number; readonly failures: number; readonly notBefore: number } | null>();
+  readonly #steps = new Map<string, { readonly index: number; readonly until: number; readonly ending: AbortController }>();
+
+  constructor(context: ControllerContext, ports: ReplicationPorts) {
+    [this.#context, this.#p, this.#world] = [context, ports, context.world];
+    this.#candidates = new Candidates(context.world);
+  }
+
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] {
+    const world = this.#world;
+    const named = wakeup.sweep
+      ? [...world.all(volumes)]
+      : changedIds(wakeup, workloads.name).flatMap((id) => world.by(volumes, "workload", id));
+    for (const id of [...named.map((each) => each.id), ...changedIds(wakeup, volumes.name)])
+      this.#watched.set(id, this.#watched.get(id) ?? null);
+    for (const [id, { index, until, ending }] of this.#steps)
+      if (world.get(volumes, id)?.row.index !== index || now > until) ending.abort();
+    if (!isSettled(world)) return [];
+    const nodes = this.#watched.size === 0 ? [] : [...changedIds(wakeup, agents.name), ...changedIds(wakeup, fences.name)];
+    const hasNews = nodes.filter((name) => this.#candidates.refresh(name)).length > 0;
+    const commands: Command[] = [];
+    for (const id of this.#watched.keys()) {
+      const [volume, replication] = [world.get(volumes, id), replicationOf(world, id)];
+      if (volume?.row.wanted !== "kept" || (replication === undefined && volume.row.replica === null)) this.#watched.delete(id);
+      else if (reviewReplica(world, volume, now) !== null) commands.push(ReviewReplica.of(id, {}));
+      else if (replication !== undefined && !this.#steps.has(id)) {
+        if (hasNews && volume.row.replica === null) this.#watched.set(id, null);
+        const waitMs = this.#dueAt(volume, replication, now) - now;
+        if (waitMs > 0) this.#context.wakeIn(Math.min(waitMs, retryMsMax));
+        else if (this.#steps.size < stepsMax) void this.#step(volume, replication, now);
+      }
+    }
+    return commands;
+  }
+
+  stop(): void {
+    for (const { ending } of this.#steps.values()) ending.abort();
+  }
+
+  #dueAt(volume: Volume, { everyMs }: Replication, now: number): number {
+    const { node, used, replica, promotion, index } = volume.row;
+    const last = this.#watched.get(volume.id);
+    const notBefore = last?.index === index ? last.notBefore : 0;
+    if (!used || promotion !== null || !answers(this.#world, node)) return Infinity;
+    // A rival that became the replica would set the newer data aside.
+    if (rivalOf(this.#world, volume) !== undefined) return Infinity;
+    if (replica === null) return notBefore;
+    if (!answers(this.#world, replica.node, replica.incarnation)) return Infinity;
+    if (replica.copy === null) return notBefore;
+    if (userOfVolume(this.#world, volume.id) !== undefined) return Math.max(notBefore, replica.copy.asOf + everyMs);
+    return lossOf(this.#world, volume, now) === 0
+      ? Infinity
+      : Math.max(notBefore, replica.copy.asOf + Math.min(everyMs, assignMsMax));
+  }
+
+  async #step(volume: Volume, replication: Replication, now: number): Promise<void> {
+    const [{ id, row }, began, ending] = [volume, this.#p.timers.now(), new AbortController()];
+    const { index } = row;
+    this.#steps.set(id, { index, until: now + copyMsMax, ending });
+    const step = row.replica === null ? this.#assign(id) : this.#copy(volume, row.replica.node, replication, now, ending.signal);
+    const isCopied = await step.catch(async (error: unknown) => {
+      // The first copy may come before the views that announce it.
+      if (row.replica?.copy === null && this.#watched.get(id)?.index !== index) return false;
+      await this.#context.submit(RecordVolumeCopy.of(id, { index, outcome: { fault: reasonOf(error) } }));
+      return false;
+    });
+    const [last, tookMs] = [this.#watched.get(id), this.#p.timers.now() - began];
+    const failures = last?.index === index ? last.failures : 0;
+    // A copy that failed slowly may have paused the instance.
+    const restMs = Math.min(
+      row.replica === null ? assignMsMax : retryMsMax,
+      Math.max(retryMs * 2 ** failures, Math.min(10 * tookMs, replication.everyMs)),
+    );
+    for (const map of [this.#steps, this.#watched]) map.delete(id);
+    this.#watched.set(id, isCopied ? null : { index, failures: failures + 1, notBefore: now + tookMs + restMs });
+    this.#context.wake();
+  }
+
+  async #assign(id: string): Promise<false> {
+    const spec = specOfVolume(this.#world, id);
+    if (spec === undefined) return false;
+    const { pool } = spec.constraints;
+    this.#candidates.refreshAll();
+    const { nodes: names } = this.#candidates.select(spec.constraints);
+    const requests = [{ pool, reservation: noReservation, needs: needsIn(this.#world, spec, workloadOfVolume(this.#world, id)) }];
+    const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
+    const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
+    await this.#context.submit(
+      AssignReplica.of(id, { bids: Object.fromEntries(replies.map((reply) => [reply.name, reply.body ?? null])) }),
+    );
+    return false;
+  }
+
+  async #copy(
+    { id, row: { node, index } }: Volume,
+    to: string,
+    { maxPauseMs }: Replication,
+    now: number,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const [source, began] = [this.#world.get(agents, node)?.row.incarnation ?? 0, this.#p.timers.now()];
+    const { afterMs, bytes } = await this.#p.copyVolume({ volume: id, index, from: node, to, maxPauseMs }, signal);
+    if (![afterMs, bytes].every((count) => Number.isSafeInteger(count) && count >= 0))
+      throw new Error(`${node} has sent no valid answer`);
+    const asOf = Math.floor(now + Math.min(afterMs, this.#p.timers.now() - began));
+    return (await this.#context.submit(RecordVolumeCopy.of(id, { index, outcome: { asOf, bytes, source } }))).ok;
+  }
+}

@@ -1,0 +1,220 @@
+/** Copies between two agents' replicators, over real sockets and disks. */
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { addEntry, type Entry } from "../../agent/storage/replication/listing.ts";
+import { whilePaused } from "../../agent/storage/replication/pause.ts";
+import { ReplicaStore } from "../../agent/storage/replication/store.ts";
+import { attachVolumes } from "../../agent/storage/volumes/volumes.ts";
+import { claimEpoch } from "../../agent/storage/drivers/epoch-mark.ts";
+import { folderDriver } from "../../agent/storage/drivers/folder.ts";
+import { lostPromotions } from "../../agent/storage/drivers/promotion-note.ts";
+import { LocatedDriver } from "../../agent/storage/drivers/shared-folder.ts";
+import { Launcher } from "../../agent/workloads/runtime/launcher.ts";
+import { assignmentOf, dataDirOf, disposeTask, taskOf } from "../../agent/workloads/runtime/testing/task.ts";
+import { emptyView } from "../../agent/link/view.ts";
+import { id, startPair } from "./testing/pair.ts";
+
+vi.setConfig({ testTimeout: 120_000 });
+const patiently = { timeout: 60_000 };
+
+/** The node a is the primary, and b its replica. */
+async function setUp(hasCgroups = true) {
+  const task = taskOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] });
+  const [dir, launcher] = [dataDirOf(task), new Launcher(dataDirOf(task))];
+  const locate = () => ({ ...launcher.locate(task), ...(!hasCgroups && { cgroups: [] }) });
+  const { order, copy, wire, close } = await startPair({ driver: "folder" }, (node) => ({
+    dataDir: join(dir, node),
+    launcher: { locate },
+    driver: async () => folderDriver(join(dir, node)),
+    tasks: () => (node === "a" && locate().pid !== undefined ? [task] : []),
+  }));
+  const placeOn = (node: string): string => join(dir, node, "volumes", id);
+  onTestFinished(async () => {
+    vi.useRealTimers();
+    await close();
+    await disposeTask(task);
+  });
+  const sh = (node: string, script: string): string =>
+    execFileSync("sh", ["-ec", script], { cwd: placeOn(node), encoding: "latin1" });
+  const run = (script: string) =>
+    launcher.start(task, {
+      command: ["/bin/sh", "-c", script],
+      environment: { PATH: "/usr/bin:/bin" },
+      cwd: placeOn("a"),
+      limits: null,
+    });
+  mkdirSync(placeOn("a"), { recursive: true });
+  await order();
+  return { order, copy, sh, run, wire, placeOn, locate, dir };
+}
+
+it("a node that sees the primary's own disk at the location sets nothing aside, and refuses to be its replica", async () => {
+  const task = taskOf({});
+  const location = dataDirOf(task);
+  mkdirSync(join(location, "aether-volumes"), { recursive: true });
+  const optionsOf = (node: string) => ({ dataDir: join(location, node), driver: async () => new LocatedDriver(location) });
+  const { order, copy, close } = await startPair({ driver: "folder", location }, (node) => ({
+    ...optionsOf(node),
+    launcher: new Launcher(location),
+    tasks: () => [],
+  }));
+  onTestFinished(() => close().then(() => disposeTask(task)));
+  await attachVolumes(
+    { ...optionsOf("a"), node: "a", runtimes: optionsOf("a"), view: () => emptyView },
+    assignmentOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder", location }] }),
+  );
+  await order({ replica: null });
+  await order();
+  expect(readdirSync(join(location, "aether-volumes"))).toEqual([id, `${id}@epoch`]);
+  await expect(copy()).rejects.toThrow("give each node a disk of its own");
+});
+
+it("a promoted replica has the same tree, and a second copy sends only what differs", async () => {
+  const { order, copy, sh, wire } = await setUp();
+  sh(
+    "a",
+    String.raw`mkdir -p d/e gone; head -c 5000000 /dev/urandom >big; : >empty; echo 1 >"$(printf 'caf\351\n\205 x')"; echo 2 >d/ü
+    ln d/ü hard; ln -s /no/such link; ln -s .. d/up; truncate -s 5M sparse; echo end >>sparse; truncate -s 7500K sparse; mkfifo pipe
+    chown 12:34 empty 2>/dev/null || :; chmod 2750 empty; find . -exec touch -h -d @1000000 {} +`,
+  );
+  // The files count as settled.
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 600_000 });
+  await copy();
+  sh(
+    "a",
+    "printf changed | dd of=big bs=1 seek=2000000 conv=notrunc status=none; rm -r gone pipe; mv d moved; touch -d @1000000 . big",
+  );
+  wire.bytes = 0;
+  await copy();
+  expect(Math.round(wire.bytes / 2 ** 20)).toBe(1);
+  expect((await order({ promoting: true })).b?.unpacked).toBe(true);
+  const tree = String.raw`{ find . -printf '%p %y %m %U:%G %n %l %Ts\n'; find . -type f -exec cksum {} +; } | LC_ALL=C sort`;
+  expect(sh("b", tree)).toBe(sh("a", tree));
+});
+
+it("a copy that breaks off, or finds no data, leaves the one before", async () => {
+  const { order, copy, sh, wire } = await setUp();
+  sh("a", "echo old >a");
+  await copy();
+  sh("a", "echo new >a; head -c 4000000 /dev/urandom >b");
+  wire.breaksAt = 2_500_000;
+  await expect(copy()).rejects.toThrow("broke off");
+  wire.breaksAt = Infinity;
+  sh("a", 'rm -r "$PWD"');
+  await expect(copy()).rejects.toThrow("a: the volume's data is missing");
+  await order({ promoting: true });
+  expect(sh("b", "cat *")).toBe("old\n");
+});
+
+it("a replica refuses an older order and an older epoch", async () => {
+  const { copy, placeOn } = await setUp();
+  await expect(copy({ index: 0 })).rejects.toThrow("b: its view gives it no such part");
+  await claimEpoch(placeOn("a"), { generation: 1, index: 9 });
+  await claimEpoch(placeOn("b"), { generation: 1, index: 10 });
+  await expect(copy()).rejects.toThrow("b: the volume has had a writer of epoch 1.10, and refuses 1.9");
+});
+
+it("a damaged replica is not promoted, and the next copy mends it", async () => {
+  const { order, copy, sh, placeOn } = await setUp();
+  const replica = new ReplicaStore(placeOn("b"));
+  sh("a", "echo 1 >a; echo 2 >b");
+  await copy();
+  sh("a", `for chunk in ${replica.path}/chunks/*; do echo rot >$chunk; done`);
+  expect((await order({ promoting: true })).b?.unpacked).toEqual({ fault: `the replica's copy of "/a" is damaged` });
+  expect(await replica.inventory("")).toEqual([]);
+  sh("a", `cd ${replica.path}; sed -i 2d listing; mv chunks/* new`);
+  expect((await order({ promoting: true })).b?.unpacked).toEqual({ fault: "the replica's listing is damaged" });
+  await order();
+  await copy();
+  await order({ promoting: true });
+  expect(sh("b", "cat a b")).toBe("1\n2\n");
+});
+
+it("the old primary sets its data aside, and keeps it when it becomes the replica", async () => {
+  const { order, copy, sh, placeOn } = await setUp();
+  await claimEpoch(placeOn("a"), { generation: 1, index: 1 });
+  await copy();
+  await claimEpoch(placeOn("a"), { generation: 1, index: 2 });
+  sh("a", "echo precious >late");
+  await order({ promoting: true });
+  const { a, b } = await order({ primary: "b", replica: "a", promoted: { generation: 1, index: 3 } });
+  await copy({ from: "b", to: "a" });
+  expect([readFileSync(`${a?.leftovers[0]}/late`, "utf8"), b?.leftovers]).toEqual(["precious\n", []]);
+});
+
+it("a promoted node knows that it was, until it sets its data aside", async () => {
+  const { order, copy, dir } = await setUp();
+  const promoted = { generation: 1, index: 3 };
+  const holders = { primary: "a", replica: "b", superseded: true, promoting: false, promoted: null, reclaims: true } as const;
+  const claims = (changes = {}) =>
+    Object.values(
+      lostPromotions(
+        join(dir, "b"),
+        new Map([[id, { wanted: "kept", index: 1, driver: "folder", sizeBytes: 1, holders: { ...holders, ...changes } }]]),
+      ),
+    );
+  await copy();
+  await order({ promoting: true });
+  expect(claims()).toEqual([]);
+  await order({ primary: "b", replica: null, promoted });
+  expect([claims(), claims({ promoted })]).toEqual([[{ promoted }], []]);
+  await order();
+  expect(claims()).toEqual([]);
+});
+
+it("a former replica keeps its copy until the next has one", async () => {
+  const { order, copy, placeOn } = await setUp();
+  await copy();
+  expect((await order({ replica: "c" })).b?.leftovers).toEqual([`${placeOn("b")}@replica`]);
+  expect((await order({ replica: "c", superseded: true })).b?.leftovers).toEqual([]);
+});
+
+it.each([true, false])(
+  "a busy writer's files are of one moment, and no pause outlasts its limit (cgroups: %s)",
+  async (hasCgroups) => {
+    const { order, copy, sh, run, locate } = await setUp(hasCgroups);
+    const sizes = (node: string) => sh(node, "stat -c %s a z").split("\n", 2).map(Number) as [number, number];
+    sh("a", ": >a; : >z");
+    // In a session of its own, like each process of PostgreSQL.
+    const loop =
+      "while echo >>a && echo >>z; do head -c 65536 /dev/urandom | dd of=m conv=notrunc status=none bs=1M seek=8; done";
+    await run(`setsid -w sh -c '${loop}' & wait`);
+    await expect.poll(() => sizes("a")[1], patiently).toBeGreaterThan(1);
+    await copy();
+    await order({ promoting: true });
+    const [a, z] = sizes("b");
+    expect([0, 1]).toContain(a - z);
+    const hang = async (over: AbortSignal) => over.aborted || once(over, "abort");
+    await expect(whilePaused(locate(), 50, hang)).rejects.toThrow("raise max_pause");
+    const [before] = sizes("a");
+    await expect.poll(() => sizes("a")[0], patiently).toBeGreaterThan(before);
+  },
+);
+
+it("the end of a copy's pause does not end a snapshot's", async () => {
+  const { sh, run, locate } = await setUp();
+  const size = () => Number(sh("a", "wc -c <a"));
+  sh("a", ": >a");
+  await run("while echo >>a; do sleep 0.01; done");
+  await expect.poll(size, patiently).toBeGreaterThan(1);
+  const copying = whilePaused(locate(), 60_000, () => sleep(100));
+  const growth = await whilePaused(locate(), 60_000, async () => {
+    await copying;
+    await sleep(100);
+    const before = size();
+    await sleep(300);
+    return size() - before;
+  });
+  expect(growth).toBe(0);
+});
+
+it.each(["/..", "/d/../..", "/link/x", "x", "/d", "/\u012e\u012e"])("a listing refuses the path %s", (path) => {
+  const listing = new Map<string, Entry>();
+  for (const [known, type] of Object.entries({ "/": "folder", "/d": "folder", "/link": "symlink" }))
+    addEntry(listing, JSON.stringify({ path: known, type }));
+  expect(() => addEntry(listing, JSON.stringify({ path, type: "folder" }))).toThrow("cannot have");
+});

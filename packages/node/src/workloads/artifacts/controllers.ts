@@ -1,0 +1,178 @@
+/** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
+import { heldMs } from "@aether/core/internal/workloads/artifact/decide";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { artifacts, usersOf } from "@aether/core/internal/workloads/artifact/state";
+import { RecordArtifactCopies } from "@aether/core/internal/cluster/backup-job/commands";
+import { whyCharsMax } from "@aether/core/internal/cluster/backup-job/events";
+import { backups, backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { Repository } from "@aether/store/internal/git/repository";
+import { readPoint } from "../../cluster/gateway/operations.ts";
+import { BackOff } from "../../cluster/runner/back-off.ts";
+import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
+import { artifactsInBackups } from "./backed-up.ts";
+import { copyToRemote, type SizedArtifact } from "./remote.ts";
+import type { ArtifactService } from "./service.ts";
+
+export const collectMs = 5 * heldMs;
+const retryMs = [2_000, 300_000] as const;
+
+export const artifactControllers = (service: ArtifactService): NodeController[] => [
+  copies(service),
+  upkeep(service),
+  remoteCopies(service),
+];
+
+const copies = (service: ArtifactService): NodeController => ({
+  name: "artifact-copies",
+  watches: [artifacts.name],
+  runsOn: "member",
+  gapMs: 500,
+  start: (context) => {
+    const attempts = new Attempts(service, context, "artifact-missing");
+    service.onDamaged = context.wake;
+    return {
+      reconcile: async () => {
+        const held = new Set(await service.folder.held());
+        const missing = wantedOf(service).filter(({ digest }) => !held.has(digest));
+        await attempts.each(missing, ({ digest, bytes }) => service.obtain(digest, bytes));
+        return [];
+      },
+    };
+  },
+});
+
+/** Apart from `copies`, so that hashing old files does not hold up new ones. */
+const upkeep = (service: ArtifactService): NodeController => ({
+  name: "artifact-upkeep",
+  watches: [],
+  runsOn: "member",
+  start: (context) => {
+    const attempts = new Attempts(service, context, "artifact-missing");
+    let dueAt = performance.now() + collectMs;
+    return {
+      reconcile: async () => {
+        if (performance.now() >= dueAt) {
+          dueAt = performance.now() + collectMs;
+          await collectGarbage(service).catch(({ message }: Error) =>
+            service.parts.log.warn("artifacts-not-collected", { why: message }),
+          );
+          await attempts.each(wantedOf(service), ({ digest, bytes }) => service.obtain(digest, bytes));
+        }
+        context.wakeIn(Math.max(0, dueAt - performance.now()));
+        return [];
+      },
+    };
+  },
+});
+
+/** Deletes nothing unless it knows all that rows and backups name. */
+export async function collectGarbage(
+  service: Pick<ArtifactService, "parts" | "folder" | "signal" | "backedUp" | "backedUpTo">,
+  asOf = performance.now(),
+): Promise<void> {
+  const { parts, folder, signal } = service;
+  if (typeof (await readPoint(parts, "linearizable")) !== "number") return;
+  const { world } = parts.store;
+  const { last, open } = backupsOf(world);
+  if (last !== null) {
+    const repository = await Repository.open(parts.backups().dir);
+    const head = await repository.head();
+    if (service.backedUpTo !== head) service.backedUp = await artifactsInBackups(repository, signal);
+    service.backedUpTo = head;
+    if (head !== last.commit) return;
+  }
+  if (open !== null) return;
+  const isWanted = (digest: string): boolean =>
+    world.get(artifacts, digest) !== undefined || service.backedUp.has(digest) || usersOf(world, digest).length > 0;
+  await folder.collect(isWanted, collectMs, asOf);
+}
+
+const remoteCopies = (service: ArtifactService): NodeController => ({
+  name: "artifact-remote",
+  watches: [artifacts.name, backups.name],
+  gapMs: 500,
+  start: (context) => {
+    const attempts = new Attempts(service, context, "artifact-not-at-remote");
+    const stopping = new AbortController();
+    /** By digest, the remote that has it. */
+    const copied = new Map<string, string>();
+    const isPushedTo = (url: string): boolean => backupsOf(context.world).pushed?.remote === url;
+    service.remoteCopy = (digest) => {
+      const { remote } = service.parts.backups();
+      if (remote === null || !context.isActive()) return undefined;
+      if (copied.get(digest) === remote.url) return { state: "held" };
+      const why = isPushedTo(remote.url) ? attempts.faultOf(digest) : "no backup has been pushed yet";
+      return why === undefined ? { state: "copying" } : { state: "missing", why };
+    };
+    return {
+      reconcile: async () => {
+        const { remote } = service.parts.backups();
+        if (remote === null || !isPushedTo(remote.url)) return newsOf(context.world, "");
+        const lacking = wantedOf(service).filter(({ digest }) => copied.get(digest) !== remote.url);
+        await attempts.each(lacking, async ({ digest, bytes }) => {
+          await service.obtain(digest, bytes);
+          await copyToRemote(remote, { digest, bytes }, service.folder, stopping.signal);
+          copied.set(digest, remote.url);
+        });
+        const [fault = ""] = lacking.flatMap(({ digest }) => {
+          const why = attempts.faultOf(digest);
+          return why === undefined ? [] : `${shortDigest(digest)}: ${why}`;
+        });
+        return newsOf(context.world, fault);
+      },
+      stop: () => stopping.abort(),
+    };
+  },
+});
+
+/** Only when copies begin or cease to fail: the words of a fault may differ with each try. */
+function newsOf(world: World, why: string): readonly Command[] {
+  const [cluster, wasWell] = [theCluster(world), backupsOf(world).artifactsFault === undefined];
+  if (cluster === undefined || cluster.row.featureLevel < 6 || wasWell === (why === "")) return [];
+  return [RecordArtifactCopies.of(cluster.id, { why: why.slice(0, whyCharsMax).toWellFormed() })];
+}
+
+/** The smallest first. */
+function wantedOf({ parts, backedUp }: ArtifactService): SizedArtifact[] {
+  const sizes = new Map(backedUp);
+  for (const { id, row } of parts.store.world.all(artifacts)) sizes.set(id, row.bytes);
+  return [...sizes].map(([digest, bytes]) => ({ digest, bytes })).toSorted((a, b) => a.bytes - b.bytes);
+}
+
+/** Works through artifacts with a back-off for each, so that one that fails holds up no other. Each new cause is logged as `event`. */
+class Attempts {
+  readonly #context: ControllerContext;
+  readonly #warn: (digest: string, why: string) => void;
+  #failed = new Map<string, { readonly why: string; readonly wait: BackOff }>();
+
+  constructor({ parts }: ArtifactService, context: ControllerContext, event: string) {
+    this.#context = context;
+    this.#warn = (digest, why) => parts.log.warn(event, { digest, why });
+  }
+
+  faultOf = (digest: string): string | undefined => this.#failed.get(digest)?.why;
+
+  async each(all: readonly SizedArtifact[], act: (artifact: SizedArtifact) => Promise<unknown>): Promise<void> {
+    const digests = new Set(all.map(({ digest }) => digest));
+    this.#failed = new Map([...this.#failed].filter(([digest]) => digests.has(digest)));
+    for (const artifact of all) {
+      const { digest } = artifact;
+      const { why, wait = new BackOff(...retryMs) } = this.#failed.get(digest) ?? {};
+      if (!wait.over(performance.now())) continue;
+      try {
+        await act(artifact);
+        this.#failed.delete(digest);
+      } catch (error) {
+        if (!this.#context.isActive()) return;
+        const { message } = error as Error;
+        if (message !== why) this.#warn(digest, message);
+        wait.failed(performance.now());
+        this.#failed.set(digest, { why: message, wait });
+      }
+    }
+    for (const { wait } of this.#failed.values()) this.#context.wakeIn(Math.max(0, wait.until - performance.now()));
+  }
+}

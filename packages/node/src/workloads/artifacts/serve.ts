@@ -1,0 +1,78 @@
+/** Sends artifacts: to members and operators on the API, and to agents on their port. */
+import { createReadStream } from "node:fs";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { pipeline } from "node:stream/promises";
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { placementView } from "@aether/core/internal/workloads/placement/view";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
+import { sendProblem } from "../../base/http/problem.ts";
+import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
+import type { ServeArtifact } from "../../cluster/agent-sessions/listener.ts";
+import type { ArtifactService } from "./service.ts";
+
+const agentsMax = 16;
+const stalledMs = 30_000;
+
+/** Never rejects. */
+export async function sendArtifact(
+  service: ArtifactService,
+  digest: string,
+  req: IncomingMessage,
+  res: ServerResponse,
+): Promise<void> {
+  const bytes = await service.folder.sizeOf(digest).catch(() => undefined);
+  if (bytes === undefined) return sendProblem(res, reject("not_found", "it has no copy", "ask another member"));
+  const range = rangeOf(req.headers.range, bytes);
+  const { start, end } = range ?? { start: 0, end: bytes - 1 };
+  if (start > end) res.writeHead(416, { "content-range": `bytes */${bytes}` }).end();
+  else {
+    res.setTimeout(stalledMs, () => res.destroy());
+    res.writeHead(range === null ? 200 : 206, {
+      "content-type": "application/octet-stream",
+      "content-length": end - start + 1,
+      "accept-ranges": "bytes",
+      ...(range && { "content-range": `bytes ${start}-${end}/${bytes}` }),
+    });
+    await pipeline(createReadStream(service.folder.fileOf(digest), { start, end }), res).catch(() => res.destroy());
+  }
+  service.recheck(digest);
+}
+
+/** Both ends included. Null for anything but one range of bytes, which a server may ignore (RFC 9110, 14.2). */
+export function rangeOf(header: string | undefined, bytes: number): { readonly start: number; readonly end: number } | null {
+  const [, first = "", last = ""] = /^bytes=(\d*)-(\d*)$/i.exec(header ?? "") ?? [];
+  if (first === "") return last === "" ? null : { start: Math.max(0, bytes - Number(last)), end: bytes - 1 };
+  return { start: Number(first), end: Math.min(last === "" ? Infinity : Number(last), bytes - 1) };
+}
+
+export function artifactsForAgents(service: ArtifactService, clusterId: string): ServeArtifact {
+  const { store, clock } = service.parts;
+  let sending = 0;
+  return (agent, req, res) => {
+    const digest = req.url?.slice(agentArtifactsPath.length) ?? "";
+    if (
+      agent.clusterId !== clusterId ||
+      clock() >= agent.until ||
+      rowRefusal(store.world.get(agents, agent.name)?.row, agent) !== null
+    )
+      return sendProblem(res, reject("unauthenticated", `the certificate of node ${agent.name} is outdated or revoked`));
+    if (!isPlacedOn(store.world, agent.name, digest))
+      return sendProblem(res, reject("forbidden", `no placement on node ${agent.name} names it`));
+    if (sending >= agentsMax) return sendProblem(res, reject("too_many", `it serves ${sending} other downloads`));
+    sending++;
+    void sendArtifact(service, digest, req, res).finally(() => sending--);
+  };
+}
+
+/** By the agent's view, so that it can read exactly what it is told to run. */
+const isPlacedOn = (world: World, agent: string, digest: string): boolean =>
+  world.by(placements, "node", agent).some(({ row }) => {
+    const shown = placementView.render(row, agentLevel, world) as PlacementView | undefined;
+    return shown?.wanted === "running" && artifactsOf(shown.template).some((file) => file.digest === digest);
+  });

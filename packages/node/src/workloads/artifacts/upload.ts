@@ -1,0 +1,125 @@
+/** The member's side of an upload. */
+import { TagArtifact } from "@aether/core/internal/workloads/artifact/commands";
+import { tagRefusal } from "@aether/core/internal/workloads/artifact/decide";
+import { ArtifactTagged } from "@aether/core/internal/workloads/artifact/events";
+import { noArtifact } from "@aether/core/internal/workloads/artifact/find";
+import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
+import { artifacts } from "@aether/core/internal/workloads/artifact/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { qualified, tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { World } from "@aether/core/internal/kernel/world";
+import { holderOfNumber } from "@aether/core/internal/cluster/member/state";
+import type { EventStore } from "@aether/store/internal/types";
+import { DigestMismatch, NoRoom } from "../../agent/workloads/artifacts/folder.ts";
+import { readPoint, submitCommand } from "../../cluster/gateway/operations.ts";
+import type { ArtifactService } from "./service.ts";
+
+/** Takes an upload as far as it can go now. */
+export async function advanceUpload(
+  service: ArtifactService,
+  digest: string,
+  given: UploadRequest,
+  caller: Identity,
+): Promise<Upload | Rejection> {
+  const { parts, folder } = service;
+  const [{ bytes, tag, proof }, tenant] = [given, tenantOf(caller)];
+  if (tenant !== undefined && (tag === undefined || (tenantOf(tag) ?? tenant) !== tenant))
+    return reject("forbidden", `you may upload only under a name of tenant ${tenant}`, "give a name without @");
+  const request = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };
+  const at = await readPoint(parts, "linearizable");
+  const refusal = typeof at === "number" ? uploadRefusal(parts.store.world, digest, request) : at;
+  if (refusal !== null) return refusal;
+  try {
+    const isUploaded = await service.isUploaded(digest, bytes);
+    if (isUploaded !== true) {
+      const received = await folder.received(digest);
+      if (isUploaded === false) await folder.expectRoom(bytes - received);
+      return { state: isUploaded === false ? "receiving" : "copying", received, copies: [] };
+    }
+    if ((await folder.sizeOf(digest)) !== bytes)
+      return reject("invalid", `the content of this digest does not have ${bytes} bytes`);
+    if (tenant !== undefined) {
+      const expected = await service.proofOf(digest, tenant);
+      if (expected === undefined) return { state: "copying", received: bytes, copies: [] };
+      if (proof !== expected)
+        return reject("forbidden", "the proof does not match the content", "aether artifact upload FILE sends it");
+    }
+  } catch (error) {
+    return diskRefusal(parts.node, error);
+  }
+  return record(service, digest, request, caller);
+}
+
+/** Takes the part if it is the next one. Either way the answer says where to go on. */
+export async function appendPart(
+  { folder, parts }: ArtifactService,
+  { digest, bytes, offset }: { readonly digest: string; readonly bytes: number; readonly offset: number },
+  part: Uint8Array,
+): Promise<Pick<Upload, "received"> | Rejection> {
+  const append = async (): Promise<void> => {
+    const isNext = (await folder.received(digest)) === offset && (await folder.sizeOf(digest)) === undefined;
+    if (isNext) await folder.append(digest, part, bytes - offset);
+  };
+  try {
+    if (!folder.isBusy(digest)) await folder.exclusive(digest, append);
+    return { received: await folder.received(digest) };
+  } catch (error) {
+    return diskRefusal(parts.node, error);
+  }
+}
+
+function uploadRefusal(world: World, digest: string, { tag }: UploadRequest): Rejection | null {
+  const { level } = ArtifactTagged;
+  if ((theCluster(world)?.row.featureLevel ?? 0) < level)
+    return reject(
+      "feature_level",
+      `artifacts need feature level ${level}, and this cluster is below it`,
+      "see: aether cluster upgrade --help",
+    );
+  if (tag !== undefined) return tagRefusal(world, digest, tag);
+  return world.get(artifacts, digest) === undefined ? noArtifact(digest) : null;
+}
+
+async function record(
+  service: ArtifactService,
+  digest: string,
+  { bytes, tag }: UploadRequest,
+  caller: Identity,
+): Promise<Upload | Rejection> {
+  const { store, node, clock } = service.parts;
+  // The log's time stands still while it is ahead of the clock.
+  const heldAt = Math.floor(Math.max(clock(), store.moment().at));
+  const copies = await service.holdEverywhere(digest, bytes);
+  if (!isQuorum(store, copies, ["held", "copying"])) {
+    const causes = copies.flatMap((copy) => (copy.why === undefined ? [] : [`\n  ${copy.node}: ${copy.why}`]));
+    const hint = "start these members or make room there, then run this again";
+    return reject("quorum_at_risk", `the artifact was not stored, because too few members can hold it:${causes.join("")}`, hint);
+  }
+  if (!isQuorum(store, copies, ["held"])) return { state: "copying", received: bytes, copies };
+  if (tag !== undefined) {
+    const command = TagArtifact.of(digest, { bytes, tag, heldAt, by: `${caller.role}:${caller.name}` });
+    const written = await submitCommand(
+      service.parts,
+      { caller: { role: "member", name: node }, requestKey: null, ifMatch: null },
+      command,
+    );
+    if ("rejected" in written) return written;
+  }
+  return { state: "stored", received: bytes, copies };
+}
+
+function isQuorum({ world, membership }: EventStore, copies: readonly Copy[], states: readonly Copy["state"][]): boolean {
+  const counts = (member: number): boolean =>
+    copies.some(({ node, state }) => node === holderOfNumber(world, member)?.name && states.includes(state));
+  const isMajority = (voters: readonly number[]): boolean => 2 * voters.filter(counts).length > voters.length;
+  return isMajority(membership.voters) && (membership.outgoing.length === 0 || isMajority(membership.outgoing));
+}
+
+function diskRefusal(node: string, error: unknown): Rejection {
+  const message = `${node}: ${(error as Error).message}`;
+  if (error instanceof DigestMismatch)
+    return reject("conflict", message, "the file changed or was damaged during the upload: run this again");
+  return reject(error instanceof NoRoom ? "too_large" : "not_ready", message, "upload through another member");
+}

@@ -1,0 +1,51 @@
+/** Handlers of the streams to workloads. */
+import * as Result from "effect/Result";
+import * as Schema from "effect/Schema";
+import { AccessRequest, accessRoutes, LogsRequest } from "@aether/core/internal/workloads/exec/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { faultsOf } from "@aether/core/internal/kernel/define";
+import { pathPattern, type Route } from "@aether/core/internal/kernel/route";
+import { WebSocketServer, type WebSocket } from "ws";
+import { endWithFault, firstFrame, hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
+import type { StreamService } from "./service.ts";
+import { splice } from "./splice.ts";
+import { handleSocket, type Handler, type SocketRequest } from "../../cluster/server/handler.ts";
+
+const streamsMax = 512;
+const requestMs = 10_000;
+const full = reject("too_many", `this member has ${streamsMax} open streams`, "close some, or ask another member");
+
+const nameIn = ({ call }: SocketRequest): string => pathPattern(call.route.path).exec(call.url.pathname)?.[1] ?? "";
+
+export function accessHandlers(): Handler<StreamService>[] {
+  const server = new WebSocketServer({ ...hopOptions, noServer: true });
+  /** Null when the handshake fails, which ws has then answered. It calls back at once or never. */
+  const accept = ({ req, socket, head }: SocketRequest): WebSocket | null => {
+    let accepted: WebSocket | null = null;
+    server.handleUpgrade(req, socket, head, (ws) => (accepted = keepAlive(ws)));
+    return accepted;
+  };
+  const forClients = (route: Route, schema: Schema.Codec<LogsRequest | AccessRequest, unknown>) =>
+    handleSocket(route, async (streams: StreamService, request): Promise<Rejection | void> => {
+      if (server.clients.size >= streamsMax) return full;
+      const ws = accept(request);
+      if (ws === null) return;
+      const first = Schema.decodeUnknownResult(schema)(await firstFrame(ws, requestMs));
+      const refusal = Result.isSuccess(first)
+        ? await streams.serve({ ws, by: request.call.caller.name, address: request.call.address }, nameIn(request), first.success)
+        : reject("invalid", `the request is invalid: ${faultsOf(first.failure.issue).join("; ")}`);
+      if (refusal !== null) endWithFault(ws, refusal);
+    });
+  return [
+    forClients(accessRoutes.routes.logs, LogsRequest),
+    forClients(accessRoutes.routes.exec, AccessRequest),
+    handleSocket(accessRoutes.routes.relay, async (streams, request): Promise<Rejection | void> => {
+      if (server.clients.size >= streamsMax) return full;
+      const agent = await streams.reachOwn(nameIn(request));
+      if (agent === null) return reject("not_found", "this member does not reach that agent");
+      const ws = accept(request);
+      if (ws === null) agent.close();
+      else await splice(ws, agent);
+    }),
+  ];
+}

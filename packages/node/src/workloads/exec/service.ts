@@ -1,0 +1,177 @@
+/** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/streams.md). */
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";
+import { orderOf, recordOf } from "@aether/core/internal/workloads/exec/order";
+import {
+  accessRoutes,
+  type AccessRequest,
+  type LogsRequest,
+  type StreamOrder,
+} from "@aether/core/internal/workloads/exec/routes";
+import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { fillPath } from "@aether/core/internal/kernel/route";
+import { sees } from "@aether/core/internal/kernel/tenancy";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { execRefusal } from "@aether/core/internal/workloads/tenant/policy";
+import type { EventStore } from "@aether/store/internal/types";
+import type { WebSocket } from "ws";
+import { openHop } from "../../cluster/client/open-hop.ts";
+import type { Gateway } from "../../cluster/gateway/gateway.ts";
+import type { Consistency } from "../../cluster/gateway/operations.ts";
+import type { ClientTlsOptions } from "../../base/pki/tls.ts";
+import { AccessLog, type AccessLogParts } from "./access-log.ts";
+import { splice } from "./splice.ts";
+
+export interface StreamServiceParts extends AccessLogParts {
+  readonly store: EventStore;
+  readonly gateway: Gateway;
+  readonly tls: ClientTlsOptions;
+  readonly addressOf: (member: number) => string | undefined;
+  readonly summon: (node: string, key: string) => Promise<WebSocket | null>;
+}
+
+export interface StreamClient {
+  readonly ws: WebSocket;
+  readonly by: string;
+  readonly address: string;
+}
+
+const barrierMs = 5_000;
+const redialMs = 10_000;
+const againMs = 1_000;
+const sweepMs = 10_000;
+
+export class StreamService {
+  readonly stop: () => void;
+  readonly #p: StreamServiceParts;
+  readonly #log: AccessLog;
+  /** The hops towards agents. */
+  readonly #hops = new Map<WebSocket, { readonly node: string; readonly key: string }>();
+
+  constructor(p: StreamServiceParts) {
+    this.#p = p;
+    this.#log = new AccessLog(p);
+    const timer = setInterval(() => {
+      this.#log.sweep();
+      // What fails stays on disk for the next time.
+      if (p.store.role.leader !== 0) this.#log.recordLate().catch(() => undefined);
+    }, sweepMs).unref();
+    const unsubscribe = p.store.onApplied((changed) => {
+      for (const [ws, { node, key }] of this.#hops)
+        if (changed?.has(`agent/${node}`) !== false && this.#keyOf(node) !== key) ws.terminate();
+    });
+    this.stop = () => {
+      clearInterval(timer);
+      unsubscribe();
+      for (const ws of this.#hops.keys()) ws.terminate();
+    };
+  }
+
+  /** Resolves when the stream has ended, or with why it cannot begin. */
+  async serve(
+    { ws, by, address }: StreamClient,
+    workload: string,
+    request: LogsRequest | AccessRequest,
+  ): Promise<Rejection | null> {
+    // Stale rows cannot tell that a volume is at rest, nor where its newest copy is.
+    const consistency = await this.#consistency(request.stale === true && !("atRest" in request));
+    if (typeof consistency !== "string") return consistency;
+    const target = this.#targetOf(by, workload, request);
+    if ("rejected" in target) return target;
+    const { node } = target;
+    const agent = await this.find(node);
+    if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);
+    const begin = (order: StreamOrder): Promise<number | null> => {
+      if (ws.readyState !== ws.OPEN) return Promise.resolve(null);
+      agent.send(JSON.stringify(order));
+      return splice(ws, agent);
+    };
+    try {
+      if (request.t === "logs") return await begin(request).then(() => null);
+      const session = randomBytes(6).toString("hex");
+      const atRest = "access" in target && request.t !== "exec";
+      const order = atRest
+        ? { ...orderOf({ ...request, path: target.path }, session), volume: target.access }
+        : orderOf(request, session);
+      const placement = atRest ? target.access.id : request.placement;
+      return await this.#log[consistency === "stale" ? "aroundLate" : "around"](
+        workload,
+        { ...recordOf(request), by, address, node, placement, session },
+        () => begin(order),
+      );
+    } finally {
+      agent.close();
+    }
+  }
+
+  #targetOf(
+    name: string,
+    workload: string,
+    request: LogsRequest | AccessRequest,
+  ): AtRest | { readonly node: string } | Rejection {
+    const { world } = this.#p.store;
+    if ((request.t === "download" || request.t === "upload") && request.atRest === true)
+      return locateAtRest(world, { name }, workload, request);
+    const row = world.get(placements, request.placement)?.row;
+    if (row?.workload !== workload || !sees({ name }, row.tenant))
+      return reject("not_found", `${workload} has no placement ${request.placement}`, "aether workload list");
+    return (request.t === "logs" ? null : execRefusal(world, { name }, row)) ?? { node: row.node };
+  }
+
+  /** A websocket to an agent whose session is at this member. */
+  reachOwn(node: string): Promise<WebSocket | null> {
+    return this.#reach(node, (key) => this.#p.summon(node, key));
+  }
+
+  /** An agent that counts as reachable may be between two sessions, and gets time to dial. */
+  async find(node: string): Promise<WebSocket | null> {
+    const until = performance.now() + redialMs;
+    for (;;) {
+      const ws = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
+      if (ws !== null || performance.now() > until || this.#p.store.world.get(agents, node)?.row.contact !== "reachable")
+        return ws;
+      await sleep(againMs);
+    }
+  }
+
+  /** A client cannot choose stale rows while this member has a quorum. */
+  async #consistency(mayBeStale: boolean): Promise<Consistency | Rejection> {
+    if (mayBeStale && this.#p.store.role.leader === 0) return "stale";
+    const read = await this.#p.gateway.barrier(barrierMs);
+    if (typeof read === "number") return "linearizable";
+    return mayBeStale && (read.reason === "no_leader" || read.reason === "deadline") ? "stale" : read;
+  }
+
+  async #reach(node: string, open: (key: string) => Promise<WebSocket | null>): Promise<WebSocket | null> {
+    const key = this.#keyOf(node);
+    if (key === null) return null;
+    const ws = await open(key);
+    if (ws === null || ws.readyState !== ws.OPEN) return null;
+    this.#hops.set(ws, { node, key });
+    if (this.#keyOf(node) !== key) ws.terminate();
+    return ws.once("close", () => this.#hops.delete(ws));
+  }
+
+  /** All at once, so that a dead member costs no time. */
+  async #throughOthers(node: string): Promise<WebSocket | null> {
+    const { store, member, addressOf, tls } = this.#p;
+    const { voters, learners } = store.membership;
+    const path = fillPath(accessRoutes.routes.relay.path, () => node);
+    const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
+    let first: WebSocket | undefined;
+    const attempts = others.map(async (address) => {
+      const hop = await openHop(address, path, tls);
+      if ("rejected" in hop) throw new Error(hop.message);
+      if (first !== undefined) hop.close();
+      return (first ??= hop);
+    });
+    return Promise.any(attempts).catch(() => null);
+  }
+
+  #keyOf(node: string): string | null {
+    const row = this.#p.store.world.get(agents, node)?.row;
+    return row !== undefined && standingOf(row) === "active" ? row.key : null;
+  }
+}

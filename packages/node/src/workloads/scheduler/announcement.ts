@@ -1,0 +1,117 @@
+/** Gathers workloads into one question to the nodes, and makes the deciding command of their answers. */
+import { DecideAuctions, type Lot, type Selection } from "@aether/core/internal/workloads/auction/commands";
+import {
+  bidTopic,
+  bidVersion,
+  windowMs,
+  type Announcement,
+  type BidRequest,
+  type BidRules,
+} from "@aether/core/internal/workloads/bid/protocol";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { rulesOf } from "@aether/core/internal/workloads/pool/state";
+import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
+import { reservationOf } from "@aether/core/internal/workloads/scheduler/ledger";
+import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
+import { needsIn } from "@aether/core/internal/workloads/secret/needs";
+import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
+import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
+import type { Candidates } from "./candidates.ts";
+
+/** When one of these is reached, no further workload is added. */
+const limits = { lots: 500, vacancies: 1_000, requests: 64, selections: 16, needs: 64, nodes: 512 };
+/** A failure is recorded after so many auctions in which some node was not heard, besides those that it takes to ask all in turn. */
+const patience = 4;
+
+export class BatchAnnouncement {
+  readonly lots: Lot[] = [];
+  readonly nodes = new Set<string>();
+  readonly #world: World;
+  readonly #candidates: Candidates;
+  /** Both by their JSON. */
+  readonly #selections = new Map<string, Selection>();
+  readonly #requests = new Map<string, BidRequest>();
+  readonly #needs = new Set<string>();
+  #vacancies = 0;
+  #withinMs = windowMs;
+  #isFull = false;
+
+  constructor(world: World, candidates: Candidates) {
+    this.#world = world;
+    this.#candidates = candidates;
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
+  }
+
+  /** `tries`: how often it has been announced as it is now. The batch gets the longest `withinMs` of its workloads. */
+  add({ id, version, row: { spec } }: Workload, vacancies: readonly Vacancy[], tries: number, withinMs: number): void {
+    this.#withinMs = Math.max(this.#withinMs, withinMs);
+    const selection = this.#select(vacancies.some(({ node }) => node === undefined) ? spec.constraints : null);
+    const needs = [...needsIn(this.#world, spec, id), ...this.#pin(vacancies, tries)];
+    const request = { pool: spec.constraints.pool, reservation: reservationOf(spec.template), needs };
+    this.#requests.set(JSON.stringify(request), request);
+    for (const need of needs) this.#needs.add(need);
+    const unasked = selection.others.find(({ reason }) => reason === "not-asked")?.nodes ?? 0;
+    const patient = tries < patience + unasked / Math.max(1, selection.nodes.length);
+    this.lots.push({ workload: id, version, selection: [...this.#selections.values()].indexOf(selection), patient });
+    this.#vacancies += vacancies.length;
+    this.#isFull =
+      this.lots.length >= limits.lots ||
+      this.#vacancies >= limits.vacancies ||
+      this.#requests.size >= limits.requests ||
+      this.#selections.size >= limits.selections ||
+      this.#needs.size >= limits.needs ||
+      this.nodes.size >= limits.nodes + selection.nodes.length;
+  }
+
+  question(): Question {
+    const requests = [...this.#requests.values()];
+    const pools = Object.fromEntries(requests.map(({ pool }) => [pool, bidRulesOf(this.#world, pool)]));
+    return {
+      names: [...this.nodes],
+      topic: bidTopic,
+      body: { v: bidVersion, pools, requests } satisfies Announcement,
+      withinMs: this.#withinMs,
+    };
+  }
+
+  command(replies: readonly Reply[]): Command {
+    const heard = new Map(replies.map(({ name, body, fault }) => [name, fault ?? body]));
+    const answers = Object.fromEntries(Array.from(this.nodes, (name) => [name, heard.get(name) ?? null]));
+    const { lots } = this;
+    return DecideAuctions.of(lots[0]?.workload ?? "", {
+      lots,
+      selections: [...this.#selections.values()],
+      needs: [...this.#needs],
+      answers,
+    });
+  }
+
+  #select(constraints: Constraints | null): Selection {
+    const key = JSON.stringify(constraints);
+    const known = this.#selections.get(key);
+    if (known !== undefined) return known;
+    const selection = constraints === null ? { nodes: [], others: [] } : this.#candidates.select(constraints);
+    this.#selections.set(key, selection);
+    for (const name of selection.nodes) this.nodes.add(name);
+    return selection;
+  }
+
+  /** Adds the nodes of instances that have only one, and returns the needs of single instances. Of too many, each try takes the next ones. */
+  #pin(vacancies: readonly Vacancy[], tries: number): readonly string[] {
+    const pinned = vacancies.flatMap(({ node, needs }) => (node === undefined && needs.length === 0 ? [] : { node, needs }));
+    const size = pinned.some(({ needs }) => needs.length > 0) ? limits.needs : limits.nodes;
+    const start = (tries % Math.max(1, Math.ceil(pinned.length / size))) * size;
+    const taken = pinned.slice(start, start + size);
+    for (const { node } of taken) if (node !== undefined) this.nodes.add(node);
+    return taken.flatMap(({ needs }) => needs);
+  }
+}
+
+export function bidRulesOf(world: World, pool: string): BidRules {
+  const { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights } = rulesOf(world, pool);
+  return { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights };
+}

@@ -1,0 +1,237 @@
+/** The leader's controller of workloads: plans those that a change concerns, and holds one batch of auctions at a time. */
+import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
+import { isEvacuated } from "@aether/core/internal/cluster/agent/decide";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { Outcome } from "@aether/core/internal/workloads/auction/commands";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
+import { nodeClasses } from "@aether/core/internal/metal/objects/state";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import { isActive, placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
+import { pools } from "@aether/core/internal/workloads/pool/state";
+import { hasOnlyDaemons } from "@aether/core/internal/workloads/scheduler/instances";
+import { planOf } from "@aether/core/internal/workloads/scheduler/plan";
+import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/replicas";
+import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { tenants } from "@aether/core/internal/workloads/tenant/state";
+import { parentOf, volumeJobs } from "@aether/core/internal/storage/job/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { ReconcileWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import type { Clock } from "@aether/raft/internal/types";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
+import { BatchAnnouncement } from "./announcement.ts";
+import { Candidates } from "./candidates.ts";
+import { AuctionQueue, type Entry } from "./queue.ts";
+import { Stragglers } from "./stragglers.ts";
+
+export interface AuctionPorts {
+  readonly timers: Pick<Clock, "now">;
+  /** Resolves by the question's deadline, with the replies that came in time. */
+  readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+}
+
+/** Instances that one pass plans before it lets the member do other work. */
+const plannedMax = 5_000;
+/** After a batch that changed nothing, and after one that the store refused. */
+const [idleMs, refusedMs] = [20, 200];
+const holdingMax = 8;
+/** A plan reads all of a workload's instances, so a large one is not planned for each receipt. */
+const [largeInstances, pauseMsPerInstance] = [100, 0.1];
+
+export const workloadController = (ports: AuctionPorts): NodeController => ({
+  name: "workloads",
+  watches: [
+    workloads,
+    placements,
+    volumes,
+    volumeJobs,
+    agents,
+    fences,
+    pools,
+    nodeClasses,
+    tenants,
+    generations,
+    secrets,
+    secretStores,
+  ].map(({ name }) => name),
+  start: (context) => new Scheduler(context, ports),
+});
+
+class Scheduler implements Reconciler {
+  readonly #context: ControllerContext;
+  readonly #p: AuctionPorts;
+  readonly #world: World;
+  readonly #candidates: Candidates;
+  readonly #queue = new AuctionQueue();
+  readonly #stragglers = new Stragglers();
+  /** Workloads to plan. */
+  readonly #dirty = new Set<string>();
+  /** Workloads whose command is in flight. They are planned again after it. */
+  readonly #reconciling = new Set<string>();
+  /** Large workloads, and when they may be planned again. */
+  readonly #paused = new Map<string, number>();
+  /** Workloads with an obstacle, and the cluster time at which it ends by itself. */
+  readonly #blocked = new Map<string, number>();
+  /** Infinity while a batch is under way. */
+  #nextBatchAt = -Infinity;
+  /** What a batch threw. The next pass throws it, so that the runner logs it and backs off. */
+  readonly #errors: unknown[] = [];
+
+  constructor(context: ControllerContext, ports: AuctionPorts) {
+    [this.#context, this.#p, this.#world] = [context, ports, context.world];
+    this.#candidates = new Candidates(context.world);
+  }
+
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] {
+    if (this.#errors.length > 0) throw this.#errors.pop();
+    this.#notice(wakeup);
+    this.#noticeReturns(wakeup, now);
+    const evacuations = this.#evacuations();
+    for (const [name, until] of this.#blocked) if (until <= now && this.#blocked.delete(name)) this.#dirty.add(name);
+    this.#plan(now);
+    for (const until of this.#blocked.values()) this.#context.wakeIn(until - now);
+    if (this.#nextBatchAt === Infinity) return evacuations;
+    const waitMs = Math.max(this.#nextBatchAt, this.#queue.nextDue()) - this.#p.timers.now();
+    if (waitMs > 0) this.#context.wakeIn(waitMs);
+    else void this.#holdBatch();
+    return evacuations;
+  }
+
+  #notice(wakeup: Wakeup): void {
+    const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
+    if (wakeup.sweep || [pools, nodeClasses, generations].some((table) => changed(table).length > 0)) {
+      this.#candidates.refreshAll();
+      this.#mark(Array.from(this.#world.all(workloads), ({ id }) => id).toSorted());
+      return this.#nodesChanged();
+    }
+    this.#mark([...changed(workloads), ...wakeup.due.flatMap(({ noun, id }) => (noun === workloads.name ? id : []))]);
+    const [placed, stored] = [changed(placements), changed(volumes)];
+    this.#mark(placed.map(workloadOf));
+    this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].map((id) => workloadOfVolume(this.#world, id)));
+    const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
+    for (const { node } of freeing) this.#candidates.prefer(node);
+    if (freeing.length > 0 || stored.length > 0) this.#queue.capacityChanged();
+    const nodes = [...changed(agents), ...changed(fences), ...this.#candidates.held].filter((name) =>
+      this.#candidates.refresh(name),
+    );
+    for (const node of nodes) this.#markOn(node);
+    if (nodes.length > 0 || [tenants, secrets, secretStores].some((noun) => changed(noun).length > 0)) this.#nodesChanged();
+  }
+
+  #noticeReturns(wakeup: Wakeup, now: number): void {
+    const nodes = wakeup.sweep ? Array.from(this.#world.all(agents), ({ id }) => id) : changedIds(wakeup, agents.name);
+    if (!this.#stragglers.notice(this.#world, nodes, now)) return;
+    // None is auctioned before it is planned again.
+    const queued = [...this.#queue.names()];
+    this.#mark(queued);
+    for (const name of queued) this.#queue.delete(name);
+  }
+
+  #nodesChanged(): void {
+    this.#mark([
+      ...this.#blocked.keys(),
+      ...this.#queue.names(),
+      ...this.#world.by(workloads, "type", "daemon").map(({ id }) => id),
+    ]);
+    this.#queue.capacityChanged();
+  }
+
+  #markOn(node: string): void {
+    this.#mark(
+      [...this.#world.by(placements, "node", node), ...this.#world.by(volumes, "node", node)].map(({ id }) => workloadOf(id)),
+    );
+  }
+
+  #mark(names: readonly string[]): void {
+    for (const name of names) this.#dirty.add(name);
+  }
+
+  /** A draining node's daemons stop last, and then its agent is told to carry nothing. */
+  #evacuations(): readonly Command[] {
+    const draining = isSettled(this.#world) ? this.#world.by(agents, "has", "evacuation").map(({ id }) => id) : [];
+    for (const node of draining) {
+      const isLast =
+        hasOnlyDaemons(this.#world, node) && this.#world.by(placements, "node", node).some(({ row }) => isActive(row));
+      if (isLast) this.#markOn(node);
+    }
+    return draining.filter((node) => isEvacuated(this.#world, node)).map((node) => CompleteEvacuation.of(node, {}));
+  }
+
+  #plan(now: number): void {
+    const time = this.#p.timers.now();
+    for (const [name, until] of this.#paused) {
+      if (until <= time) this.#paused.delete(name);
+      else this.#context.wakeIn(until - time);
+    }
+    let planned = 0;
+    for (const name of this.#dirty) {
+      if (planned >= plannedMax) return this.#context.wake();
+      if (this.#reconciling.has(name) || this.#paused.has(name)) continue;
+      this.#dirty.delete(name);
+      this.#blocked.delete(name);
+      const workload = this.#world.get(workloads, name);
+      if (workload === undefined) {
+        this.#queue.delete(name);
+        continue;
+      }
+      const { instances, events, vacancies, obstacles, againAt = Infinity } = planOf(this.#world, workload, now);
+      planned += 1 + instances.length;
+      if (instances.length > largeInstances) this.#paused.set(name, time + instances.length * pauseMsPerInstance);
+      const waitsUntil = this.#stragglers.waitOf(vacancies, now) ?? Infinity;
+      this.#queue.put(workload, waitsUntil < Infinity ? [] : vacancies);
+      if (obstacles.length > 0 || Math.min(againAt, waitsUntil) < Infinity)
+        this.#blocked.set(name, Math.min(againAt, waitsUntil, ...obstacles.map(({ until = Infinity }) => until)));
+      if (events.length > 0) void this.#reconcileWorkload(name, now);
+    }
+  }
+
+  /** Passes do not wait for it. */
+  async #reconcileWorkload(name: string, now: number): Promise<void> {
+    this.#reconciling.add(name);
+    const answer = await this.#context.submit(ReconcileWorkload.of(name, {}));
+    this.#reconciling.delete(name);
+    if (!answer.ok || !answer.changed) this.#blocked.set(name, now + refusedMs);
+    if (answer.ok) this.#context.wake();
+    else this.#context.wakeIn(refusedMs);
+  }
+
+  #holding(): readonly string[] {
+    return this.#world
+      .by(auctions, "reason", "preemption")
+      .slice(0, holdingMax)
+      .map(({ id }) => id);
+  }
+
+  async #holdBatch(): Promise<void> {
+    this.#nextBatchAt = Infinity;
+    const [announcement, entries] = [new BatchAnnouncement(this.#world, this.#candidates), new Array<Entry>()];
+    let [outcome, restMs]: [Outcome, number] = [{ served: 0, undecided: [] }, refusedMs];
+    try {
+      for (const entry of this.#queue.due(this.#p.timers.now(), this.#holding())) {
+        if (announcement.isFull) break;
+        announcement.add(entry.workload, entry.vacancies, entry.tries, this.#queue.begin(entry, this.#p.timers.now()));
+        entries.push(entry);
+      }
+      this.#candidates.asked(announcement.nodes);
+      const answer = await this.#context.submit(announcement.command(await this.#p.askAgents(announcement.question())));
+      if (answer.ok) [outcome, restMs] = [answer.answer as Outcome, answer.changed ? 0 : idleMs];
+    } catch (error) {
+      this.#errors.push(error);
+    }
+    const [now, holding] = [this.#p.timers.now(), this.#holding()];
+    for (const [at, entry] of entries.entries()) {
+      const decided = holding.includes(entry.workload.id) ? "preempting" : "decided";
+      this.#queue.end(entry, at >= outcome.served ? "unserved" : outcome.undecided.includes(at) ? "undecided" : decided, now);
+    }
+    // A plan may have changed with what others reserved, such as the room in its tenant's quota.
+    this.#mark(entries.slice(0, outcome.served).map(({ workload }) => workload.id));
+    this.#nextBatchAt = now + restMs;
+    this.#context.wake();
+  }
+}

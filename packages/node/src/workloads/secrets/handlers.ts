@@ -1,0 +1,94 @@
+/** Handlers of the routes that need the member's keys. A value is sealed here, before there is a command. */
+import { parseSecretReference } from "@aether/core/internal/config/references";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { secretGrants } from "@aether/core/internal/secret-grants";
+import { noStore } from "@aether/core/internal/workloads/secret-store/decide";
+import { secretStoreRoutes } from "@aether/core/internal/workloads/secret-store/routes";
+import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
+import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
+import { noSecret } from "@aether/core/internal/workloads/secret/decide";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { pathFor, secretRoutes, type Resealed } from "@aether/core/internal/workloads/secret/routes";
+import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { readPoint, submitCommand, type Asked, type Consistency, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
+import type { Keys } from "./keyring.ts";
+import { resealing } from "./reseal.ts";
+import { seal, sealingKeyOf } from "./seal.ts";
+import type { MemberSecrets } from "./service.ts";
+import { handle, type Handler } from "../../cluster/server/handler.ts";
+
+interface Deps extends OperationDeps {
+  readonly cluster: { readonly name: string };
+  readonly secrets: MemberSecrets;
+}
+
+const { routes } = secretRoutes;
+
+export const secretHandlers: readonly Handler<Deps>[] = [
+  handle(routes.list, async (d, { caller, query }) => {
+    const reader = await readerOf(d, caller, query.consistency);
+    return "rejected" in reader ? reader : { index: d.store.applied, secrets: listSecrets(reader, query.tenant) };
+  }),
+  handle(routes.get, async (d, { caller, params, query }) => {
+    const reader = await readerOf(d, caller, query.consistency);
+    if ("rejected" in reader) return reader;
+    const secret = reader.world.get(secrets, pathFor(caller, params.name));
+    return secret === undefined ? noSecret(params.name) : showSecret(reader, secret);
+  }),
+  handle(routes.set, async (d, request) => {
+    const value = Buffer.from(request.payload.base64, "base64");
+    if (value.length === 0) return reject("invalid", "the value is empty", "to remove a secret: aether secret remove NAME");
+    if (value.length > secretBytesMax)
+      return reject("too_large", "a secret has at most 64 KiB", "split it, or keep only its key here");
+    const keys = await keysOf(d);
+    if ("rejected" in keys) return keys;
+    const path = pathFor(request.caller, request.params.name);
+    return submitCommand(d, request, SetSecret.unparsed(path, { sealed: seal(keys[0], path, value) }));
+  }),
+  handle(routes.reseal, (d, request) => reseal(d, request, request.payload.clusterSecret, request.payload.clusterName)),
+  handle(secretStoreRoutes.routes.check, async (d, { params: { name }, payload }) => {
+    const at = await readPoint(d, "linearizable");
+    if (typeof at !== "number") return at;
+    const store = d.store.world.get(secretStores, name);
+    if (store === undefined) return noStore(name);
+    const reference = payload.reference === undefined ? undefined : parseSecretReference(payload.reference);
+    if (reference === null || reference?.path.startsWith(store.row.prefix) === false)
+      return reject("invalid", `that is no secret of store ${name}`, `for example: ${store.row.prefix}db#password`);
+    const checked = (await d.secrets.stores()).check(store, reference);
+    return { checkedBy: d.node, fault: await checked.then(() => null).catch((error: Error) => error.message) };
+  }),
+];
+
+const keysOf = (d: Deps): Promise<Keys | Rejection> =>
+  d.secrets.keyring().catch((error: Error) => reject("not_ready", error.message, "ask another member with --endpoint"));
+
+async function readerOf(d: Deps, caller: Identity, consistency: Consistency = "linearizable"): Promise<Reader | Rejection> {
+  const [at, keys] = await Promise.all([readPoint(d, consistency), keysOf(d)]);
+  if (typeof at !== "number") return at;
+  return "rejected" in keys ? keys : { world: d.store.world, caller, grants: secretGrants, keyIds: keys.map(({ id }) => id) };
+}
+
+async function reseal(
+  d: Deps,
+  { caller }: Asked,
+  clusterSecret: string,
+  clusterName = d.cluster.name,
+): Promise<Resealed | Rejection> {
+  const [reader, keys] = await Promise.all([readerOf(d, caller), keysOf(d)]);
+  if ("rejected" in reader) return reader;
+  if ("rejected" in keys) return keys;
+  const old = sealingKeyOf(deriveCaKey(clusterSecret, clusterName));
+  const unreadable = () => listSecrets(reader, undefined).flatMap(({ name, state }) => (state === "unreadable" ? name : []));
+  const before = unreadable();
+  for (const command of reader.keyIds.includes(old.id) ? [] : resealing(reader.world, old, keys[0])) {
+    const written = await submitCommand(d, { caller, requestKey: null, ifMatch: null }, command);
+    if ("rejected" in written && written.reason !== "stale") return written;
+  }
+  const at = await readPoint(d, "linearizable");
+  if (typeof at !== "number") return at;
+  const left = new Set(unreadable());
+  return { resealed: before.filter((name) => !left.has(name)), unreadable: [...left] };
+}

@@ -1,0 +1,41 @@
+/** Brings every value under the sealing key, while the cluster secret is being replaced. Workloads notice nothing. */
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Stored, World } from "@aether/core/internal/kernel/world";
+import { ResealSecret } from "@aether/core/internal/workloads/secret/commands";
+import { secrets, type SecretRow } from "@aether/core/internal/workloads/secret/state";
+import type { NodeController } from "../../cluster/runner/controller.ts";
+import type { Keyring } from "./keyring.ts";
+import { seal, unseal, type SealingKey } from "./seal.ts";
+
+/** No key has this id. A damaged value gets it, so that it cannot hold up a rotation. */
+const noKey = "0".repeat(16);
+const batchMax = 64;
+/** A member's keys are files, whose changes wake no controller. */
+const lookMs = 1_000;
+
+export const resealController = (keyring: Keyring): NodeController => ({
+  name: "reseal-secrets",
+  watches: [secrets.name],
+  start: ({ world, wakeIn }) => ({
+    async reconcile() {
+      if (world.count(secrets) === 0) return [];
+      wakeIn(lookMs);
+      // A member without a key says so to whoever uses a secret.
+      const [sealing, ...others] = (await keyring().catch(() => undefined)) ?? [];
+      return sealing === undefined ? [] : others.flatMap((old) => resealing(world, old, sealing, batchMax));
+    },
+  }),
+});
+
+export const resealing = (world: World, from: SealingKey, to: SealingKey, limit = Infinity): readonly Command[] =>
+  world
+    .by(secrets, "key", from.id)
+    .slice(0, limit)
+    .flatMap(({ id, version, row: { sealed } }: Stored<SecretRow>) => {
+      if (sealed === null) return [];
+      const value = unseal(from, id, sealed);
+      return ResealSecret.of(id, {
+        sealed: value === null ? { ...sealed, keyId: noKey } : seal(to, id, value),
+        ifVersion: version,
+      });
+    });

@@ -1,0 +1,109 @@
+/** Gives agents the secrets that they are granted: one question, and one frame for each reference (docs/internals/secrets.md). */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { parseSecretReference, type SecretReference } from "@aether/core/internal/config/references";
+import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
+import type { World } from "@aether/core/internal/kernel/world";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import { secretGrants } from "@aether/core/internal/secret-grants";
+import { fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import { firstFrame } from "../../agent/workloads/streams/hop.ts";
+import type { Gateway } from "../../cluster/gateway/gateway.ts";
+import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
+import type { ServeSecrets } from "../../cluster/agent-sessions/listener.ts";
+import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
+import { sharedBarrier } from "../../cluster/agent-sessions/shared-barrier.ts";
+import type { MemberSecrets } from "./service.ts";
+
+export interface ServeParts {
+  readonly secrets: Pick<MemberSecrets, "forAgent">;
+  readonly store: { readonly world: World };
+  readonly gateway: Pick<Gateway, "barrier">;
+  readonly clusterId: string;
+  readonly clock: () => number;
+  /** The index up to which the rows have every change of access and secrets. Without it nothing is given without a quorum. */
+  readonly known?: () => number;
+}
+
+type Answer = (
+  agent: AgentCertificate,
+  references: readonly SecretReference[],
+  staleSince?: Epoch,
+) => Promise<readonly FetchedSecret[]>;
+
+const [questionMs, barrierMs, connectionMs] = [5_000, 3_000, 20_000];
+/** Questions under way. */
+const [memberMax, agentMax] = [512, 32];
+
+export function secretsForAgents(p: ServeParts): ServeSecrets {
+  const answer = answerer(p);
+  return (agent, websocket) => {
+    const timer = setTimeout(() => websocket.terminate(), connectionMs).unref();
+    websocket.on("error", () => websocket.terminate()).once("close", () => clearTimeout(timer));
+    const serve = async (): Promise<void> => {
+      const question = await firstFrame(websocket, questionMs);
+      const references = referencesOf(question);
+      if (references !== null)
+        for (const one of await answer(agent, references, staleSinceOf(question))) websocket.send(JSON.stringify(one));
+      websocket.close();
+    };
+    serve().catch(() => websocket.terminate());
+  };
+}
+
+/**
+ * All that it checks is read after a barrier, so a placement that has ended, or a revocation, counts on every member.
+ *
+ * With `staleSince`, the epoch of its view, an agent that has lost its copies also takes an answer without a quorum. This member may then
+ * have missed a revocation. That gives nothing away: it hands out only values in its own rows, to a key that those same rows grant them to,
+ * so the agent could have fetched just these before it was revoked. Outside stores are not asked, since they have today's values.
+ */
+export function answerer({ secrets, store, gateway, clusterId, clock, known }: ServeParts): Answer {
+  const barrier = sharedBarrier(systemClock, (ms) => gateway.barrier(ms));
+  const asking: string[] = [];
+  const answer: Answer = async (agent, references, staleSince) => {
+    const at = await barrier(barrierMs);
+    const { world } = store;
+    const isStale = typeof at !== "number";
+    if (isStale) {
+      if (staleSince === undefined || known === undefined) return outage(references, at.message);
+      // An instance that was restarted for a new value would keep the old one for good.
+      if (compareEpochs({ generation: currentGeneration(world)?.generation ?? 0, index: known() }, staleSince) < 0)
+        return outage(references, "the member that is left knows less than this node");
+      if (references.some(({ path, version }) => version !== undefined || sealedAt(world, path) === undefined))
+        return outage(references, "without a quorum a member gives only the cluster's own secrets");
+    }
+    // Nobody renews a certificate without a leader, and an expired one would get a new one for its key.
+    const hasExpired = !isStale && clock() >= agent.until;
+    if (agent.clusterId !== clusterId || hasExpired || rowRefusal(world.get(agents, agent.name)?.row, agent) !== null)
+      return outage(references, `the certificate of node ${agent.name} is outdated or revoked`);
+    const granted = new Set(secretGrants.flatMap((grant) => grant.pathsFor(world, agent.name)));
+    const allowed = references.filter(({ path }) => granted.has(path));
+    const values = await secrets.forAgent(allowed);
+    // The agent's view is behind, and will tell it to stop.
+    const refusal = (path: string) => ({ fault: `nothing on node ${agent.name} names the secret ${path}`, isOutage: true });
+    return references.map((reference) => values[allowed.indexOf(reference)] ?? refusal(reference.path));
+  };
+  return async (agent, references, staleSince) => {
+    if (asking.length >= memberMax || asking.filter((name) => name === agent.name).length >= agentMax)
+      return outage(references, "the member is busy");
+    asking.push(agent.name);
+    return answer(agent, references, staleSince).finally(() => asking.splice(asking.indexOf(agent.name), 1));
+  };
+}
+
+const outage = (references: readonly SecretReference[], fault: string) => references.map(() => ({ fault, isOutage: true }));
+
+function referencesOf(question: unknown): readonly SecretReference[] | null {
+  const texts = (question as { readonly references?: unknown } | null)?.references;
+  if (!Array.isArray(texts) || texts.length > fetchedMax) return null;
+  const references = texts.flatMap((text) => (typeof text === "string" ? (parseSecretReference(text) ?? []) : []));
+  return references.length === texts.length ? references : null;
+}
+
+function staleSinceOf(question: unknown): Epoch | undefined {
+  const { generation, index } =
+    (question as { readonly staleSince?: Partial<Record<keyof Epoch, unknown>> | null }).staleSince ?? {};
+  return typeof generation === "number" && typeof index === "number" ? { generation, index } : undefined;
+}

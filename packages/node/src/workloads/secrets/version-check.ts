@@ -1,0 +1,124 @@
+/** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/secrets.md). */
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import { secretStores, storeFor } from "@aether/core/internal/workloads/secret-store/state";
+import { checkEveryMs, followedPathsOf, storeToCheck } from "@aether/core/internal/workloads/secret-version/checked";
+import { ReconcileSecretVersion, RecordSecretVersion } from "@aether/core/internal/workloads/secret-version/commands";
+import { secretVersions } from "@aether/core/internal/workloads/secret-version/state";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import { SecretFault } from "./fault.ts";
+
+export interface VersionPorts {
+  /** Undefined: the store has no versions. */
+  readonly versionOf: (path: string) => Promise<string | undefined>;
+  /** Monotonic milliseconds. */
+  readonly now: () => number;
+}
+
+/** Of one store: a batch, then a pause. So at most 16 reads a second. */
+export const batchMax = 4;
+const pauseMs = 250;
+
+export const versionCheckController = (ports: VersionPorts): NodeController => ({
+  name: "check-secret-versions",
+  watches: [workloads.name, secretStores.name, secrets.name],
+  start: (context) => new VersionCheck(ports, context),
+});
+
+/** A store's own, so that one that hangs delays no other. */
+interface Queue {
+  /** Never read by this leader. They go first: a change before the first read is missed. */
+  readonly fresh: Set<string>;
+  /** When each other path was read, oldest first. */
+  readonly read: Map<string, number>;
+  /** Infinity while a batch is under way. */
+  resumeAt: number;
+}
+
+class VersionCheck implements Reconciler {
+  readonly #p: VersionPorts;
+  readonly #context: ControllerContext;
+  /** By the store's name. */
+  readonly #queues = new Map<string, Queue>();
+  #commands: Command[] = [];
+
+  constructor(ports: VersionPorts, context: ControllerContext) {
+    [this.#p, this.#context] = [ports, context];
+  }
+
+  reconcile(wakeup: Wakeup): readonly Command[] {
+    const { world } = this.#context;
+    if (changedIds(wakeup, secretStores.name).length > 0) this.#queues.clear();
+    for (const path of pathsToEnter(world, wakeup)) this.#enter(path);
+    for (const [name, queue] of this.#queues) {
+      const store = world.get(secretStores, name)?.row;
+      if (store === undefined) this.#queues.delete(name);
+      else this.#advance(name, queue, checkEveryMs(store));
+    }
+    return this.#commands.splice(0);
+  }
+
+  #enter(path: string): void {
+    const name = storeFor(this.#context.world, path)?.id;
+    if (name === undefined) return this.#forget(path);
+    const queue = this.#queues.get(name) ?? { fresh: new Set(), read: new Map(), resumeAt: 0 };
+    this.#queues.set(name, queue);
+    if (!queue.read.has(path)) queue.fresh.add(path);
+  }
+
+  #forget(path: string): void {
+    if (this.#context.world.get(secretVersions, path) !== undefined) this.#commands.push(ReconcileSecretVersion.of(path, {}));
+  }
+
+  #advance(name: string, queue: Queue, everyMs: number): void {
+    const [{ world, wakeIn, wake }, now] = [this.#context, this.#p.now()];
+    if (queue.resumeAt === Infinity) return;
+    if (now < queue.resumeAt) return wakeIn(queue.resumeAt - now);
+    const batch: string[] = [];
+    while (batch.length < batchMax) {
+      const [[fresh], [oldest]] = [queue.fresh, queue.read];
+      const path = fresh ?? (oldest !== undefined && oldest[1] + everyMs <= now ? oldest[0] : undefined);
+      if (path === undefined) break;
+      queue.fresh.delete(path);
+      queue.read.delete(path);
+      if (storeToCheck(world, path)?.id === name) batch.push(path);
+      else this.#forget(path);
+    }
+    for (const path of batch) queue.read.set(path, now);
+    const [readAt] = queue.read.values();
+    if (batch.length === 0) return readAt === undefined ? undefined : wakeIn(readAt + everyMs - now);
+    queue.resumeAt = Infinity;
+    void Promise.all(batch.map((path) => this.#check(path))).then((answered) => {
+      queue.resumeAt = this.#p.now() + (answered.includes(true) ? pauseMs : everyMs);
+      wake();
+    });
+  }
+
+  /** False in an outage. Faults are not logged: a workload that meets one shows it, and so does `secret store check`. */
+  async #check(path: string): Promise<boolean> {
+    try {
+      const version = await this.#p.versionOf(path);
+      if (version !== undefined && version !== this.#context.world.get(secretVersions, path)?.row.version)
+        this.#commands.push(RecordSecretVersion.of(path, { version }));
+      return true;
+    } catch (error) {
+      return error instanceof SecretFault && !error.isOutage;
+    }
+  }
+}
+
+/** Those that may have begun to be checked. One that has ceased to be is dropped at its turn. */
+function pathsToEnter(world: World, wakeup: Wakeup): readonly string[] {
+  const hasStores = world.count(secretStores) > 0;
+  if (wakeup.sweep || changedIds(wakeup, secretStores.name).length > 0)
+    return [
+      ...Array.from(world.all(secretVersions), ({ id }) => id),
+      ...(hasStores ? [...world.all(workloads)].flatMap(({ row }) => followedPathsOf(row)) : []),
+    ];
+  if (!hasStores) return [];
+  const changed = changedIds(wakeup, workloads.name).flatMap((id) => world.get(workloads, id) ?? []);
+  return [...changed.flatMap(({ row }) => followedPathsOf(row)), ...changedIds(wakeup, secrets.name)];
+}
