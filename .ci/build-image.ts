@@ -1,6 +1,6 @@
 /** Builds one system image ahead of the tests that boot it. If that fails, they try again and say why. */
-import { prebuildLab } from "../packages/cli/src/lab/testing/prebuild.ts";
-import { labObstacle as machinesObstacle } from "../packages/cli/src/lab/testing/tutorial.ts";
+import { prebuildLab } from "../packages/cli/src/metal/lab/testing/prebuild.ts";
+import { labObstacle as machinesObstacle } from "../packages/cli/src/metal/lab/testing/tutorial.ts";
 import { debianRoot } from "../packages/cloud/src/testing/hosts/debian-root.ts";
 import { labObstacle } from "../packages/cloud/src/testing/hosts/lab.ts";
 import { guestImage, guestObstacle } from "../packages/node/src/testing/guest/guest.ts";

@@ -11,5 +11,5 @@ it("a test and its child processes keep their folders in the scratch folder", ()
 it("tests of durability keep the disk, and those that copy Node do not", () => {
   expect(needsDisk("/a/packages/node/src/daemon/failpoints.process.test.ts")).toBe(true);
   expect(needsDisk("/a/packages/store/src/log/open.test.ts")).toBe(true);
-  expect(needsDisk("/a/packages/cli/src/upgrade/upgrade.process.test.ts")).toBe(false);
+  expect(needsDisk("/a/packages/cli/src/cluster/upgrade/upgrade.process.test.ts")).toBe(false);
 });

@@ -94,9 +94,9 @@ describe("source files", () => {
         /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
         /^packages\/core\/src\/[a-z/-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
-        file === "packages/cli/src/deploy/testing/main.ts" ||
-        file === "packages/cli/src/lab/testing/main.ts" ||
-        file === "packages/cli/src/lab/testing/installer-trial.ts" ||
+        file === "packages/cli/src/delivery/deploy/testing/main.ts" ||
+        file === "packages/cli/src/metal/lab/testing/main.ts" ||
+        file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/installer/aether-installer.ts" ||

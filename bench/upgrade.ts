@@ -8,7 +8,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readContexts } from "../packages/cli/src/context/contexts.ts";
+import { readContexts } from "../packages/cli/src/base/context/contexts.ts";
 import { builtCommand } from "../packages/cli/src/testing/built-command.ts";
 import { Operator } from "../packages/cli/src/testing/operator.ts";
 import { installFirstRelease, makeTestBundle } from "../packages/cli/src/testing/releases.ts";

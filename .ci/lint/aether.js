@@ -163,7 +163,7 @@ const purityRule = {
 /** The outbound client, and those that speak to the cluster's own machines: members, instances, hypervisors, BMCs. */
 const ownHttpClients = [
   "cloud/src/http/outbound.ts",
-  "cli/src/login/members.ts",
+  "cli/src/identity/login/members.ts",
   "node/src/agent/workloads/artifacts/cache.ts",
   "node/src/agent/delivery/ingress/builtin/",
   "node/src/agent/workloads/resources/health-check.ts",

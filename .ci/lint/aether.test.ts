@@ -24,7 +24,7 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["node/src/cluster/server/one.ts", "type", "../daemon/run.ts", "only node/src/aetherd.ts"],
   ["sim/src/one.ts", "value", "@aether/node/internal/daemon/run", "only node/src/aetherd.ts"],
   ["cli/src/aether.ts", "value", "./main.ts"],
-  ["cli/src/shell/one.ts", "dynamic", "../main.ts", "only cli/src/aether.ts"],
+  ["cli/src/base/terminal/one.ts", "dynamic", "../main.ts", "only cli/src/aether.ts"],
   ["node/src/agent/own.ts", "value", "./sensors/load.ts"],
   ["node/src/agent/core.ts", "value", "@aether/core/internal/registry"],
   ["node/src/agent/library.ts", "value", "ws"],

@@ -1,8 +1,8 @@
 /** The bundle for machines of one kind of processor: what `bundle_url` and `aether cluster upgrade --to` name. */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { bundleFiles } from "../../packages/cli/src/bundle/bundle-files.ts";
-import { writeTarball } from "../../packages/cli/src/bundle/tarball.ts";
+import { bundleFiles } from "../../packages/cli/src/base/bundle/bundle-files.ts";
+import { writeTarball } from "../../packages/cli/src/base/bundle/tarball.ts";
 import { installFor, nodeOf, type Arch } from "./platform.ts";
 
 /** `level`: of gzip. */

@@ -1,8 +1,14 @@
 /** Manual pages in roff: of aether from its command table, of aetherd from its help. */
 import { commands } from "../../packages/cli/src/commands.ts";
 import { exitMeanings, variables } from "../../packages/cli/src/reference.ts";
-import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag } from "../../packages/cli/src/shell/command.ts";
-import { domains } from "../../packages/cli/src/shell/domains.ts";
+import {
+  formatArgument,
+  globalFlags,
+  listedFlags,
+  type CommandSpec,
+  type Flag,
+} from "../../packages/cli/src/base/terminal/command.ts";
+import { domains } from "../../packages/cli/src/base/terminal/domains.ts";
 
 /** aether(1). */
 export function commandPage(version: string): string {

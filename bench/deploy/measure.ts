@@ -1,6 +1,6 @@
 /** The part `deploy`. The method is in docs/speed.md. */
 import { execFileSync } from "node:child_process";
-import { hasHaproxy, Site } from "@aether/cli/internal/deploy/testing/site";
+import { hasHaproxy, Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import type { Stage } from "../stage.ts";
 import { sum } from "../statistics.ts";
 import { measureReleases, measureShares } from "./releases.ts";

@@ -1,9 +1,9 @@
 /** Blue-green releases under load, and the share that a split really gives. */
 import { Agent } from "node:http";
 import { text } from "node:stream/consumers";
-import type { HistoryAnswer } from "@aether/cli/internal/context/api";
-import { Load, readAnswer, send } from "@aether/cli/internal/deploy/testing/load";
-import { hostOf, type Entrance, type Site } from "@aether/cli/internal/deploy/testing/site";
+import type { HistoryAnswer } from "@aether/cli/internal/base/context/api";
+import { Load, readAnswer, send } from "@aether/cli/internal/delivery/deploy/testing/load";
+import { hostOf, type Entrance, type Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import { sideHeader } from "@aether/core/internal/delivery/application/traffic-plan";
 import { pause, say } from "../stage.ts";
 import { splitPercent, type Releases, type Share } from "./tables.ts";

@@ -3,7 +3,7 @@ import { execFile, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { hostOf, type Site } from "@aether/cli/internal/deploy/testing/site";
+import { hostOf, type Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
 import { freePort, get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { processOf } from "@aether/node/internal/agent/workloads/runtime/processes";

@@ -1,6 +1,6 @@
 /** Seconds from a step of load until scaling has decided, and until the new instances are ready, with the default windows. */
 import { rmSync, writeFileSync } from "node:fs";
-import { ScalingSite } from "@aether/cli/internal/scaling/testing/site";
+import { ScalingSite } from "@aether/cli/internal/delivery/scaling/testing/site";
 import { pause, type Stage } from "../stage.ts";
 import type { Reaction } from "./tables.ts";
 

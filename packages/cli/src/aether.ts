@@ -1,6 +1,6 @@
 /** The command `aether`. */
 import { main } from "./main.ts";
-import { processShell } from "./shell/shell.ts";
+import { processShell } from "./base/terminal/shell.ts";
 
 /** The oldest node that runs this, as in bin/launch.js, which bin/aether.js hands over with. */
 const oldest = [22, 19] as const;

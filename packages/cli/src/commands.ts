@@ -1,44 +1,44 @@
 /** Every command of `aether`, as data: a table for each group. What a command does is loaded only when it runs. */
-import { accessCommands } from "./access/commands.ts";
-import { boxCommands } from "./agent/box-commands.ts";
-import { agentCommands } from "./agent/commands.ts";
-import { tokenCommands } from "./agent-token/commands.ts";
-import { alertCommands, alertGroups } from "./alerts/commands.ts";
-import { artifactCommands } from "./artifact/commands.ts";
-import { backupCommands } from "./backup/commands.ts";
-import { chassisCommands } from "./chassis/commands.ts";
-import { cloudCommands } from "./cloud/commands.ts";
-import { clusterCommands } from "./cluster/commands.ts";
-import { contextCommands } from "./context/commands.ts";
-import { dashboardCommands } from "./dashboard/commands.ts";
-import { deployCommands } from "./deploy/commands.ts";
-import { fenceCommands } from "./fence/commands.ts";
-import { fleetFileCommands, fleetFileGroups } from "./fleet-file/commands.ts";
-import { hostCommands } from "./hosts/commands.ts";
-import { imageCommands, imageGroups } from "./image/commands.ts";
-import { inventoryCommand } from "./inventory/commands.ts";
-import { labCommands, labGroup } from "./lab/commands.ts";
-import { logCommands } from "./log/commands.ts";
-import { loginCommands } from "./login/commands.ts";
-import { machineCommands, machineGroups } from "./machine/commands.ts";
-import { nodeCommands } from "./node/commands.ts";
-import { operatorCommands } from "./operator/commands.ts";
-import { otlpCommands } from "./otlp/commands.ts";
-import { rebalanceCommand } from "./rebalance/commands.ts";
-import { rebootCommands } from "./reboot/commands.ts";
-import { scalingCommands } from "./scaling/commands.ts";
-import { secretCommands } from "./secret/commands.ts";
-import { serviceCommands } from "./service/commands.ts";
-import { routeCommands, routeGroups } from "./routes/commands.ts";
-import { settingCommands } from "./settings/commands.ts";
-import type { CommandSpec, Group } from "./shell/command.ts";
-import { tableAndJson } from "./shell/flags.ts";
-import { addCommandAliases, addGroupAliases } from "./shell/old-spellings.ts";
-import { rotateSecretCommand } from "./rotation/commands.ts";
-import { tenancyCommands } from "./tenancy/commands.ts";
-import { upgradeCommands } from "./upgrade/commands.ts";
-import { volumeCommands } from "./volume/commands.ts";
-import { workloadCommands } from "./workload/commands.ts";
+import { accessCommands } from "./workloads/exec/commands.ts";
+import { boxCommands } from "./cluster/agent/box-commands.ts";
+import { agentCommands } from "./cluster/agent/commands.ts";
+import { tokenCommands } from "./cluster/agent-token/commands.ts";
+import { alertCommands, alertGroups } from "./monitoring/alerts/commands.ts";
+import { artifactCommands } from "./workloads/artifact/commands.ts";
+import { backupCommands } from "./cluster/backup/commands.ts";
+import { chassisCommands } from "./fencing/chassis/commands.ts";
+import { cloudCommands } from "./cluster/cloud/commands.ts";
+import { clusterCommands } from "./cluster/cluster/commands.ts";
+import { contextCommands } from "./base/context/commands.ts";
+import { dashboardCommands } from "./monitoring/dashboard/commands.ts";
+import { deployCommands } from "./delivery/deploy/commands.ts";
+import { fenceCommands } from "./fencing/fence/commands.ts";
+import { fleetFileCommands, fleetFileGroups } from "./metal/fleet-file/commands.ts";
+import { hostCommands } from "./cluster/hosts/commands.ts";
+import { imageCommands, imageGroups } from "./metal/image/commands.ts";
+import { inventoryCommand } from "./cluster/inventory/commands.ts";
+import { labCommands, labGroup } from "./metal/lab/commands.ts";
+import { logCommands } from "./cluster/log/commands.ts";
+import { loginCommands } from "./identity/login/commands.ts";
+import { machineCommands, machineGroups } from "./metal/machine/commands.ts";
+import { nodeCommands } from "./cluster/node/commands.ts";
+import { operatorCommands } from "./identity/operator/commands.ts";
+import { otlpCommands } from "./monitoring/otlp/commands.ts";
+import { rebalanceCommand } from "./workloads/rebalance/commands.ts";
+import { rebootCommands } from "./maintenance/reboot/commands.ts";
+import { scalingCommands } from "./delivery/scaling/commands.ts";
+import { secretCommands } from "./workloads/secret/commands.ts";
+import { serviceCommands } from "./delivery/discovery/commands.ts";
+import { routeCommands, routeGroups } from "./delivery/ingress/commands.ts";
+import { settingCommands } from "./cluster/settings/commands.ts";
+import type { CommandSpec, Group } from "./base/terminal/command.ts";
+import { tableAndJson } from "./base/terminal/flags.ts";
+import { addCommandAliases, addGroupAliases } from "./base/terminal/old-spellings.ts";
+import { rotateSecretCommand } from "./identity/rotation/commands.ts";
+import { tenancyCommands } from "./workloads/tenancy/commands.ts";
+import { upgradeCommands } from "./cluster/upgrade/commands.ts";
+import { volumeCommands } from "./storage/volume/commands.ts";
+import { workloadCommands } from "./workloads/workload/commands.ts";
 
 export const groups: readonly Group[] = [
   { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
@@ -107,7 +107,7 @@ const otherCommands: readonly CommandSpec[] = [
     flags: [],
     outputs: ["table"],
     hidden: true,
-    load: () => import("./completion/values.ts"),
+    load: () => import("./completion-values.ts"),
   },
   {
     path: ["version"],

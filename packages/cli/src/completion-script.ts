@@ -3,9 +3,9 @@
  * names that live in the cluster or in the operator's files are asked for, with the hidden `aether __complete KIND`.
  */
 import { commands, groups } from "./commands.ts";
-import { globalFlags, listedFlags, type CommandSpec, type Completion, type Flag, type Run } from "./shell/command.ts";
-import { nextWords } from "./shell/parse.ts";
-import { exit, usage } from "./shell/failure.ts";
+import { globalFlags, listedFlags, type CommandSpec, type Completion, type Flag, type Run } from "./base/terminal/command.ts";
+import { nextWords } from "./base/terminal/parse.ts";
+import { exit, usage } from "./base/terminal/failure.ts";
 
 /** `aether completion SHELL`. */
 export const run: Run = (call, shell) => {

@@ -2,10 +2,10 @@
 import { describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
 import { main } from "./main.ts";
-import { listedFlags } from "./shell/command.ts";
-import { domains } from "./shell/domains.ts";
-import { nextWords, parseCommandLine } from "./shell/parse.ts";
-import { processShell } from "./shell/shell.ts";
+import { listedFlags } from "./base/terminal/command.ts";
+import { domains } from "./base/terminal/domains.ts";
+import { nextWords, parseCommandLine } from "./base/terminal/parse.ts";
+import { processShell } from "./base/terminal/shell.ts";
 
 const shown = commands.filter(({ hidden }) => hidden !== true);
 const names = (some: readonly { readonly path: readonly string[] }[]) => some.map(({ path }) => path.join(" ")).toSorted();

@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
-import { Failure } from "./shell/failure.ts";
-import { findSpelled, parseCommandLine } from "./shell/parse.ts";
+import { Failure } from "./base/terminal/failure.ts";
+import { findSpelled, parseCommandLine } from "./base/terminal/parse.ts";
 
 const packages = join(import.meta.dirname, "../..");
 const files = ["cli", "cloud", "core", "node", "store"]
@@ -166,7 +166,7 @@ describe("what people are told to type", () => {
       "cloud/src/smoke/smoke.ts",
       "core/src/config/reference.ts",
       "cli/src/reference.ts",
-      "cli/src/bundle/bundle.ts",
+      "cli/src/base/bundle/bundle.ts",
     ];
     const wrong = texts.filter(
       ({ file, text }) => !ofCheckout.includes(file) && /\bnpx |\bnpm (?:run|ci|test)\b|fixtures\//.test(text),

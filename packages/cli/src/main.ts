@@ -1,12 +1,12 @@
 /** Reads a command line, loads the one command that it names, and answers with its exit code. */
 import { InvalidCommand } from "@aether/core/internal/kernel/command";
 import { commands, groups } from "./commands.ts";
-import type { CommandSpec } from "./shell/command.ts";
-import { exit, Failure, refused } from "./shell/failure.ts";
-import { machineFault } from "./shell/machine-fault.ts";
-import { parseCommandLine } from "./shell/parse.ts";
-import type { Shell } from "./shell/shell.ts";
-import { typableHint } from "./shell/stale.ts";
+import type { CommandSpec } from "./base/terminal/command.ts";
+import { exit, Failure, refused } from "./base/terminal/failure.ts";
+import { machineFault } from "./base/terminal/machine-fault.ts";
+import { parseCommandLine } from "./base/terminal/parse.ts";
+import type { Shell } from "./base/terminal/shell.ts";
+import { typableHint } from "./base/terminal/stale.ts";
 
 /** Prints; throws only what was not to be expected. */
 export async function main(words: readonly string[], shell: Shell): Promise<number> {
@@ -14,7 +14,7 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
   try {
     const parsed = parseCommandLine(words, commands, groups);
     if (parsed.kind === "help") {
-      const { renderHelp } = await import("./shell/help.ts");
+      const { renderHelp } = await import("./base/terminal/help.ts");
       if (parsed.oldPath !== undefined)
         shell.out(
           `aether ${parsed.oldPath.join(" ")} is now: aether ${parsed.path.join(" ")}. The old spelling keeps working.\n\n`,

@@ -21,8 +21,8 @@ import { discover } from "@aether/node/internal/identity/login/provider-client";
 import { postOtlp } from "@aether/node/internal/monitoring/metrics/otlp-post";
 import { ConsulSink } from "@aether/node/internal/delivery/dns/consul-sink";
 import { clone } from "@aether/store/internal/git/remote";
-import { pinImage } from "./registry/pin-image.ts";
-import { download } from "./upgrade/download.ts";
+import { pinImage } from "./workloads/registry/pin-image.ts";
+import { download } from "./cluster/upgrade/download.ts";
 
 const canRun = spawnSync("unshare", ["-rm", "tinyproxy", "-v"]).status === 0;
 if (!canRun) console.warn("skipped: tinyproxy or user namespaces are missing: no request goes through a real proxy");

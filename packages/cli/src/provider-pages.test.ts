@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
 import { sections } from "@aether/core/internal/config/cluster-schema";
 import { commands, groups } from "./commands.ts";
-import { parseCommandLine } from "./shell/parse.ts";
+import { parseCommandLine } from "./base/terminal/parse.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const folder = join(root, "docs/providers");

@@ -1,7 +1,7 @@
 /** docs/reference/cli/, made from the command table. */
-import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./shell/command.ts";
-import { domains } from "./shell/domains.ts";
-import { findSpelled } from "./shell/parse.ts";
+import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./base/terminal/command.ts";
+import { domains } from "./base/terminal/domains.ts";
+import { findSpelled } from "./base/terminal/parse.ts";
 
 /** What a script may rely on, and what a person may set; the manual page has the same. */
 export const exitMeanings = [

@@ -14,7 +14,7 @@ function loadedBy(file: string): readonly string[] {
     seen.add(next);
     const imports = readFileSync(next, "utf8").matchAll(/^(?:import|export)(?! type)[^;]*?from "([^"]+)";/gm);
     for (const [, specifier = ""] of imports) {
-      const ours = /^@aether\/([a-z]+)\/(.+)$/.exec(specifier);
+      const ours = /^@aether\/([a-z]+)\/internal\/(.+)$/.exec(specifier);
       if (specifier.startsWith(".")) queue.push(join(dirname(next), specifier));
       else if (ours !== null) queue.push(join(packages, ours[1] ?? "", "src", `${ours[2]}.ts`));
       else if (!specifier.startsWith("node:")) foreign.add(specifier.split("/")[0] ?? "");
@@ -28,14 +28,18 @@ describe("what a command waits for before it begins", () => {
     expect(loadedBy("aether.ts")).toEqual([]);
   });
 
-  it.each(["settings/get.ts", "settings/set.ts", "node/list.ts", "node/drain.ts", "log/events.ts", "cluster/status.ts"])(
-    "is no more than the reader of the contexts file, for %s",
-    (file) => {
-      expect(loadedBy(file)).toEqual(["smol-toml"]);
-    },
-  );
+  it.each([
+    "cluster/settings/get.ts",
+    "cluster/settings/set.ts",
+    "cluster/node/list.ts",
+    "cluster/node/drain.ts",
+    "cluster/log/events.ts",
+    "cluster/cluster/status.ts",
+  ])("is no more than the reader of the contexts file, for %s", (file) => {
+    expect(loadedBy(file)).toEqual(["smol-toml"]);
+  });
 
   it("is found by this test where it is large", () => {
-    expect(loadedBy("bootstrap/bootstrap.ts")).toContain("effect");
+    expect(loadedBy("cluster/bootstrap/bootstrap.ts")).toContain("effect");
   });
 });

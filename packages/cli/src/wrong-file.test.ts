@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
-import { exit } from "./shell/failure.ts";
-import { parseCommandLine } from "./shell/parse.ts";
-import { processShell } from "./shell/shell.ts";
+import { exit } from "./base/terminal/failure.ts";
+import { parseCommandLine } from "./base/terminal/parse.ts";
+import { processShell } from "./base/terminal/shell.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-files-"));
 const terminal = processShell(true);

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { BackupTaken } from "../context/api.ts";
+import type { BackupTaken } from "../base/context/api.ts";
 import { makeTestBundle } from "../testing/releases.ts";
 import { ShiftedClock } from "../testing/shifted-clock.ts";
 import { canRunGuestbook } from "./testing/guestbook.ts";

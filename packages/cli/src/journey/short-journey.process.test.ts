@@ -1,8 +1,8 @@
 /** The journey of `npm test`, which needs no program but Node. */
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import type { StatusView } from "../cluster/status.ts";
-import { exit } from "../shell/failure.ts";
+import type { StatusView } from "../cluster/cluster/status.ts";
+import { exit } from "../base/terminal/failure.ts";
 import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 

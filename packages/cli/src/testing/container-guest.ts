@@ -4,7 +4,7 @@ import { appendFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { bootGuest, guestObstacle, type Guest } from "@aether/node/internal/testing/guest/guest";
 import { buildExampleImage } from "@aether/node/internal/testing/image-registry";
-import { waitFor } from "../shell/wait.ts";
+import { waitFor } from "../base/terminal/wait.ts";
 import { Operator } from "./operator.ts";
 
 const obstacle = guestObstacle();

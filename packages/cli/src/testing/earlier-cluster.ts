@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
-import { exit } from "../shell/failure.ts";
+import { exit } from "../base/terminal/failure.ts";
 import { builtCommand } from "./built-command.ts";
 import { Operator } from "./operator.ts";
 import type { ReleaseFixture } from "./release-fixtures.ts";

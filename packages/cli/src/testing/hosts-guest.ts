@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { buildGuest, type Guest } from "@aether/cloud/internal/testing/hosts/guest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
-import type { ClusterView } from "../members/members.ts";
-import { waitFor } from "../shell/wait.ts";
+import type { ClusterView } from "../base/members/members.ts";
+import { waitFor } from "../base/terminal/wait.ts";
 import { operatorIn } from "./hosts-operator.ts";
 import type { Operator } from "./operator.ts";
 import { makeTestBundle } from "./releases.ts";

@@ -2,7 +2,7 @@
 import { openStreamClient } from "@aether/node/internal/cluster/client/stream-client";
 import { clientTls } from "@aether/node/internal/base/pki/tls";
 import { readFileSync } from "node:fs";
-import { readContexts } from "../context/contexts.ts";
+import { readContexts } from "../base/context/contexts.ts";
 
 /** Where the cluster of the current context is, and its operator's certificate. */
 export async function currentClient(home: string) {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { writeRecord, type InstanceRecord } from "@aether/cloud/internal/local/registry";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
-import type { Journal } from "../home/journal.ts";
+import type { Journal } from "../base/home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 
 export interface Ended {

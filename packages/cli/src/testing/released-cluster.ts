@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
-import { issueMember, issuePeople, openAuthority } from "../identity/pki.ts";
+import { issueMember, issuePeople, openAuthority } from "../base/pki/pki.ts";
 import { Operator } from "./operator.ts";
 import { firstFixture, folderOf, type ReleaseFixture } from "./release-fixtures.ts";
 

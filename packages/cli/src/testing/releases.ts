@@ -7,8 +7,8 @@ import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-leve
 import type { Release } from "@aether/core/internal/cluster/upgrade/release";
 import { version as ownVersion } from "@aether/node/internal/base/process/version";
 import { buildOf } from "@aether/node/internal/cluster/upgrade/archive";
-import { bundleFiles, releaseOf } from "../bundle/bundle-files.ts";
-import { writeTarball } from "../bundle/tarball.ts";
+import { bundleFiles, releaseOf } from "../base/bundle/bundle-files.ts";
+import { writeTarball } from "../base/bundle/tarball.ts";
 import { firstFixture, folderOf, type ReleaseFixture } from "./release-fixtures.ts";
 
 const root = resolve(import.meta.dirname, "../../../..");

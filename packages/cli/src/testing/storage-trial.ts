@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { waitFor } from "../shell/wait.ts";
+import { waitFor } from "../base/terminal/wait.ts";
 import { Operator } from "./operator.ts";
 
 const [programs] = globSync("/usr/lib/postgresql/*/bin");

@@ -1,10 +1,10 @@
 /** A client that writes settings one after the other, and remembers what it was told. For process tests. */
 import { randomUUID } from "node:crypto";
-import { connectContext } from "../context/connection.ts";
-import { readContexts } from "../context/contexts.ts";
-import type { SettingsAnswer, SettingWritten } from "../context/api.ts";
-import { Failure } from "../shell/failure.ts";
-import { settingPath } from "../settings/setting.ts";
+import { connectContext } from "../base/context/connection.ts";
+import { readContexts } from "../base/context/contexts.ts";
+import type { SettingsAnswer, SettingWritten } from "../base/context/api.ts";
+import { Failure } from "../base/terminal/failure.ts";
+import { settingPath } from "../cluster/settings/setting.ts";
 
 export interface StreamResult {
   /** Key → value of every write that was acknowledged. */

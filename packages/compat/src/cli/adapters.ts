@@ -1,6 +1,6 @@
 /** Up to 0.2.0 the `provisioner` of a bootstrap was its `maker`. */
-import type { Provisioner } from "@aether/cli/internal/provision/provisioner";
-import type * as current from "@aether/cli/internal/provision/steps";
+import type { Provisioner } from "@aether/cli/internal/cluster/provision/provisioner";
+import type * as current from "@aether/cli/internal/cluster/provision/steps";
 
 export type Bootstrap = Omit<current.Bootstrap, "provisioner"> & { readonly maker: Maker };
 export type Maker = {

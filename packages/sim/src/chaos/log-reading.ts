@@ -1,6 +1,6 @@
 /** Reads every member's whole log after the faults, and proves it as `aether audit verify` does. */
-import type { AuditAnswer } from "@aether/cli/internal/context/api";
-import { ChainProof } from "@aether/cli/internal/log/chain-proof";
+import type { AuditAnswer } from "@aether/cli/internal/base/context/api";
+import { ChainProof } from "@aether/cli/internal/cluster/log/chain-proof";
 import { registry } from "@aether/core/internal/registry";
 import { sameDigests } from "@aether/node/internal/testing/cluster-facts";
 import { eventually, type TestNode } from "@aether/node/internal/testing/cluster-harness";

@@ -2,7 +2,7 @@
 import { Agent } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { send } from "../../deploy/testing/load.ts";
+import { send } from "../../delivery/deploy/testing/load.ts";
 import { guestbookHost } from "./guestbook.ts";
 
 /** The API's answer to a new entry, with the entry's text and the page. */

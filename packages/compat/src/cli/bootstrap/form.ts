@@ -1,7 +1,7 @@
-import * as current from "@aether/cli/internal/provision/form";
+import * as current from "@aether/cli/internal/cluster/provision/form";
 import { withMaker } from "../adapters.ts";
 
-export type { Peer, Peers } from "@aether/cli/internal/provision/form";
+export type { Peer, Peers } from "@aether/cli/internal/cluster/provision/form";
 export const awaitLeader = withMaker(current.awaitLeader);
 export const discoverPeers = withMaker(current.discoverPeers);
 export const formConsensus = withMaker(current.formConsensus);

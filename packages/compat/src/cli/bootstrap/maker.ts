@@ -1,4 +1,4 @@
-import * as current from "@aether/cli/internal/bootstrap/provisioner-for";
+import * as current from "@aether/cli/internal/cluster/bootstrap/provisioner-for";
 import { givingMaker } from "../adapters.ts";
 
 export type { Maker } from "../adapters.ts";

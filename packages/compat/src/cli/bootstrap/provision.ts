@@ -1,7 +1,7 @@
-import * as current from "@aether/cli/internal/provision/provision";
+import * as current from "@aether/cli/internal/cluster/provision/provision";
 import { withMaker } from "../adapters.ts";
 
-export { awaitDaemons, failIfEnded, preflight, refuseOtherPlan } from "@aether/cli/internal/provision/provision";
+export { awaitDaemons, failIfEnded, preflight, refuseOtherPlan } from "@aether/cli/internal/cluster/provision/provision";
 export const lookForCluster = withMaker(current.lookForCluster);
 export const provisionInstances = withMaker(current.provisionInstances);
 export const startNodes = withMaker(current.startNodes);

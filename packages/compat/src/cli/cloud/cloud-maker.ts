@@ -1,4 +1,4 @@
-import * as current from "@aether/cli/internal/cloud/cloud-provisioner";
+import * as current from "@aether/cli/internal/cluster/cloud/cloud-provisioner";
 import { givingMaker } from "../adapters.ts";
 
 export const makeCloudMaker = givingMaker(current.makeCloudProvisioner);

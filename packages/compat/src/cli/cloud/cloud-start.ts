@@ -1,11 +1,11 @@
 /** Up to 0.2.0 it took `Births`. */
 import type { Births } from "../../node/enrolment/birth.ts";
 import type { Joins } from "@aether/node/internal/cluster/enrolment/joins";
-import * as current from "@aether/cli/internal/cloud/cloud-start";
-import type { Identity } from "@aether/cli/internal/provision/identity";
+import * as current from "@aether/cli/internal/cluster/cloud/cloud-start";
+import type { Identity } from "@aether/cli/internal/cluster/provision/identity";
 import { withMaker } from "../adapters.ts";
 
-export * from "@aether/cli/internal/cloud/cloud-start";
+export * from "@aether/cli/internal/cluster/cloud/cloud-start";
 
 export const startMachines = withMaker((b, identity: Identity, given: Births | Joins) => {
   if (!("birthOf" in given)) return current.startMachines(b, identity, given);

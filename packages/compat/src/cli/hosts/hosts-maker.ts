@@ -1,6 +1,6 @@
-import * as current from "@aether/cli/internal/hosts/hosts-provisioner";
+import * as current from "@aether/cli/internal/cluster/hosts/hosts-provisioner";
 import { givingMaker, withMaker } from "../adapters.ts";
 
-export { preflightHosts } from "@aether/cli/internal/hosts/hosts-provisioner";
+export { preflightHosts } from "@aether/cli/internal/cluster/hosts/hosts-provisioner";
 export const makeHostsMaker = givingMaker(current.makeHostsProvisioner);
 export const rollBack = withMaker(current.rollBack);

@@ -1,4 +1,4 @@
-/** Conditions that need more than a row of the table in cli/src/alerts/conditions.test.ts, and what must wake nobody. */
+/** Conditions that need more than a row of the table in cli/src/monitoring/alerts/conditions.test.ts, and what must wake nobody. */
 import { describe, expect, it } from "vitest";
 import { showFiring } from "../alert/show.ts";
 import { conditionsOf } from "../alert-rule/rules.ts";

@@ -1,4 +1,4 @@
-/** What pebble never does. The whole protocol is held against pebble in cli/src/routes. */
+/** What pebble never does. The whole protocol is held against pebble in cli/src/delivery/ingress. */
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:https";

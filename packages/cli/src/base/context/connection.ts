@@ -1,0 +1,61 @@
+/** From a context to an open connection: flags, environment and files in their order of precedence. */
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { exit, Failure } from "../terminal/failure.ts";
+import type { Invocation } from "../terminal/command.ts";
+import type { Shell } from "../terminal/shell.ts";
+import type { Api } from "./api.ts";
+import { chooseContext, readContexts, type Context } from "./contexts.ts";
+import { readCredentials } from "./credentials.ts";
+import { openHttpsApi } from "./https-api.ts";
+import { renewCertificates } from "./renewal.ts";
+
+export interface Connection {
+  readonly context: Context;
+  /** Over the endpoints, the first that answers. */
+  readonly api: Api;
+  /** This member and no other. */
+  member(address: string): Api;
+  close(): void;
+}
+
+/** Opens what the command line means. A missing, unreadable or expired certificate is found here. */
+export async function connect(call: Invocation, shell: Shell): Promise<Connection> {
+  return connectContext(await contextOf(call, shell));
+}
+
+/** The context that the command line means, with --endpoint in place of its own endpoints, and its certificate renewed if that is due. */
+export async function contextOf(call: Invocation, shell: Shell): Promise<Context> {
+  const saved = chooseContext(await readContexts(shell.home), call.text("context"), shell.env["AETHER_CONTEXT"]);
+  const endpoint = givenEndpoint(call);
+  const context = endpoint === undefined ? saved : { ...saved, endpoints: [endpoint] };
+  // Completion runs on a TAB: it must neither wait nor print.
+  if (call.command.hidden !== true) await renewCertificates(context, shell);
+  return context;
+}
+
+export function givenEndpoint(call: Invocation): string | undefined {
+  const endpoint = call.text("endpoint");
+  if (endpoint !== undefined && parseAddress(endpoint) === null) {
+    const hint = "for example --endpoint 127.0.0.1:7401, or --endpoint '[::1]:7401'";
+    throw new Failure(exit.usage, `--endpoint ${endpoint} is not HOST:PORT`, hint);
+  }
+  return endpoint;
+}
+
+export async function connectContext(context: Context): Promise<Connection> {
+  const credentials = await readCredentials(context);
+  const opened: Api[] = [];
+  const open = (endpoints: readonly string[]): Api => {
+    const api = openHttpsApi(endpoints, credentials);
+    opened.push(api);
+    return api;
+  };
+  return {
+    context,
+    api: open(context.endpoints),
+    member: (address) => open([address]),
+    close: () => {
+      for (const api of opened) api.close();
+    },
+  };
+}

@@ -1,0 +1,96 @@
+/** The files of a context, read and judged: a member that refuses a certificate hangs up without saying why. */
+import { addLine, loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { createPrivateKey, type X509Certificate } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
+import { certificateOf, personOf, readPerson, type Person } from "../pki/person.ts";
+import { exit, Failure } from "../terminal/failure.ts";
+import { momentText } from "../terminal/moment.ts";
+import type { Context } from "./contexts.ts";
+import { followRotation } from "./follow-rotation.ts";
+import { NoAccess, type Credentials } from "./https-api.ts";
+
+/** Throws a Failure that names the file that is missing or damaged, or the date that is wrong. */
+export async function readCredentials(context: Context): Promise<Credentials> {
+  const read = (path: string): Promise<string> =>
+    readFile(path, "utf8").catch((error: Error) => {
+      const hint = "a context needs the CA, a certificate and its key; an AETHER_HOME that was moved has to be moved back";
+      throw new Failure(exit.failed, `context ${context.name}: ${error.message}`, hint);
+    });
+  const damaged = (path: string, what: string): Failure => {
+    const hint = "import the access file again, or where the cluster was made: aether cluster bootstrap FILE";
+    return new Failure(exit.failed, `context ${context.name}: ${path} is not ${what}`, hint);
+  };
+  if (!existsSync(context.key) && loginIdOf((await readPerson(context.certificate))?.name ?? "") !== undefined)
+    throw new NoAccess(`you are logged out of ${context.name}`, "run aether login");
+  const [ca, certificate, key] = [await read(context.ca), await read(context.certificate), await read(context.key)];
+  const [root, own, person] = [certificateOf(ca), certificateOf(certificate), personOf(certificate)];
+  if (root === null || own === null) throw damaged(root === null ? context.ca : context.certificate, "a certificate");
+  if (!isKeyOf(own, key)) throw damaged(context.key, "the key of its certificate");
+  const check = (): void => (person === null ? undefined : checkDates(person, root, Date.now()));
+  check();
+  const files = { ca: rereading(context.ca, ca), certificate: rereading(context.certificate, certificate, key) };
+  const credentials: Credentials = {
+    clusterId: context.cluster.id,
+    get ca() {
+      return files.ca();
+    },
+    get certificate() {
+      return files.certificate();
+    },
+    key,
+    check,
+    ...(loginIdOf(person?.name ?? "") !== undefined && {
+      refusedHint: "the cluster's CA may have been replaced: run aether login",
+    }),
+    follow: followRotation(context, () => credentials),
+  };
+  return credentials;
+}
+
+/** A command may outlive a rotation. What is not a certificate, or is for another key, is passed over. */
+function rereading(path: string, first: string, key?: string): () => string {
+  let last = first;
+  return () => {
+    try {
+      const text = readFileSync(path, "utf8");
+      const certificate = text === last ? null : certificateOf(text);
+      if (certificate !== null && (key === undefined || isKeyOf(certificate, key))) last = text;
+    } catch {
+      // The context was removed meanwhile.
+    }
+    return last;
+  };
+}
+
+/** Throws {@link NoAccess} unless both certificates are valid at `now`. */
+export function checkDates(person: Person, ca: X509Certificate, now: number): void {
+  const clock = `this computer's clock shows ${momentText(now)} UTC`;
+  if (!isValidAt(ca, now)) {
+    const life = `${ca.validFromDate.getUTCFullYear()} to ${ca.validToDate.getUTCFullYear()}`;
+    throw new NoAccess(`the cluster's CA is valid from ${life}, and ${clock}`, "set the clock");
+  }
+  const { name, until, certificate } = person;
+  const validity = validityOf(certificate, now);
+  if (validity === "expired")
+    throw new NoAccess(`the certificate of ${name} expired at ${momentText(until)} UTC`, cureFor(person));
+  if (validity !== "notYet") return;
+  const message = `the certificate of ${name} is valid only from ${momentText(certificate.validFromDate.getTime())}, and ${clock}`;
+  throw new NoAccess(message, `set the clock; if it is right, ${cureFor(person)}`);
+}
+
+const cureFor = ({ name, role, issue }: Person): string =>
+  loginIdOf(name) !== undefined
+    ? "run aether login"
+    : issue === 0
+      ? "issue it anew where the cluster was made, with the cluster secret at hand: aether cluster bootstrap FILE"
+      : `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
+
+export function isKeyOf(certificate: X509Certificate, key: string): boolean {
+  try {
+    return certificate.checkPrivateKey(createPrivateKey(key));
+  } catch {
+    return false;
+  }
+}

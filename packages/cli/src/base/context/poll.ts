@@ -1,0 +1,45 @@
+/** For `--watch` of what follows from the events of many nouns: it is read again and again. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { momentText } from "../terminal/moment.ts";
+import type { Shell } from "../terminal/shell.ts";
+import { isOutage } from "./https-api.ts";
+
+/** Until Ctrl-C; a long list less often. Only the first read may fail for an outage. */
+export async function* poll<A>(
+  shell: Shell,
+  read: () => Promise<A>,
+  everyMs = 500,
+): AsyncGenerator<{ readonly now: A; readonly before?: A }> {
+  let before = await read();
+  yield { now: before };
+  for (let isDown = false; ;) {
+    await Promise.all([shell.drained(), sleep(everyMs + (Array.isArray(before) ? before.length : 0))]);
+    try {
+      const now = await read();
+      yield { now, before };
+      [before, isDown] = [now, false];
+    } catch (error) {
+      if (!isOutage(error)) throw error;
+      if (!isDown) shell.err(`note: ${error.message}; still trying\n`);
+      isDown = true;
+    }
+  }
+}
+
+/** A line for each item that was added, changed or removed. The first of its cells names an item. */
+export function changeLines<A extends object>(
+  before: readonly A[],
+  now: readonly A[],
+  cellsOf: (item: A) => readonly string[],
+  isJson: boolean,
+): string {
+  const idOf = (one: A) => cellsOf(one)[0];
+  const textOf = (one: A): string => (isJson ? JSON.stringify(one) : cellsOf(one).join("  "));
+  const line = (change: string, one: A): string =>
+    isJson ? `${JSON.stringify({ ...one, change })}\n` : `${momentText(Date.now())}  ${change.padEnd(7)}  ${textOf(one)}\n`;
+  const [old, ids] = [new Map(before.map((one) => [idOf(one), textOf(one)])), new Set(now.map(idOf))];
+  return [
+    ...now.filter((one) => old.get(idOf(one)) !== textOf(one)).map((one) => line(old.has(idOf(one)) ? "changed" : "added", one)),
+    ...before.filter((one) => !ids.has(idOf(one))).map((one) => line("removed", one)),
+  ].join("");
+}

@@ -1,0 +1,103 @@
+/** Before a command connects: certificates that are due, or not valid now, are renewed. What fails is tried again by the next command. */
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
+import { personOf, readPerson, type Person } from "../pki/person.ts";
+import { Failure } from "../terminal/failure.ts";
+import { faultText } from "../terminal/machine-fault.ts";
+import { momentText } from "../terminal/moment.ts";
+import type { Shell } from "../terminal/shell.ts";
+import type { Api, CertificateAnswer } from "./api.ts";
+import type { Context } from "./contexts.ts";
+import { readCredentials } from "./credentials.ts";
+import { clusterFolder } from "../home/home.ts";
+import { openHttpsApi } from "./https-api.ts";
+
+type Here = Pick<Shell, "env" | "home" | "err">;
+
+const askMs = 3_000;
+
+export async function renewCertificates(context: Context, shell: Here): Promise<void> {
+  for (const renew of [signHere, askMember]) {
+    try {
+      await renew(context, shell);
+    } catch (error) {
+      // The command itself reports a cluster that does not answer, and a certificate that is not valid.
+      if (error instanceof Failure) continue;
+      if (errnoOf(error) === undefined) throw error;
+      shell.err(`warning: the certificates of context ${context.name} cannot be renewed: ${faultText(error)}\n`);
+    }
+  }
+}
+
+/** The people whose certificates bootstrap has left on this computer. */
+export async function bootstrapPeople(
+  { cluster }: Context,
+  home: string,
+): Promise<readonly (Person & { readonly path: string })[]> {
+  const people = [];
+  for (const file of ["operator.pem", "viewer.pem"]) {
+    const path = join(clusterFolder(home, cluster.name).pki, file);
+    const person = await readPerson(path);
+    if (person?.clusterId === cluster.id) people.push({ ...person, path });
+  }
+  return people;
+}
+
+/** Tells the cluster of certificates that were signed outside of it. Those that it has revoked or replaced stay so. */
+export async function recordCertificates(api: Api, people: readonly Person[], timeoutMs = 10_000): Promise<void> {
+  if (people.length === 0) return;
+  // Every command loads this file, and few of them need Effect.
+  const { RecordCertificate } = await import("@aether/core/internal/identity/operator/commands");
+  for (const { name, role, issue, until } of people) {
+    const body = RecordCertificate.of(name, { role, issue, until });
+    await api
+      .call("POST", apiPaths.cluster.command, { body, idempotencyKey: randomUUID(), timeoutMs })
+      .catch((error: unknown) => {
+        if (!(error instanceof Failure && error.reason === "conflict")) throw error;
+      });
+  }
+}
+
+/** On the computer that made the cluster. The members of a local cluster of an earlier version get the CA's key on the way. */
+async function signHere(context: Context, shell: Here): Promise<void> {
+  const folder = clusterFolder(shell.home, context.cluster.name);
+  const people = await bootstrapPeople(context, shell.home);
+  const due = people.filter(({ certificate }) => validityOf(certificate, Date.now()) !== "sound");
+  const lacksKey = people.length > 0 && existsSync(folder.registry) && !existsSync(join(folder.pki, "ca.key"));
+  if (due.length === 0 && !lacksKey) return;
+  const { localAuthority } = await import("../pki/local-authority.ts");
+  const sign = await localAuthority(folder, context.cluster, shell);
+  if (due.length === 0) return;
+  for (const { path, certificate } of due) await save(path, await sign(certificate), shell);
+  await withApi(context, async (api) => recordCertificates(api, await bootstrapPeople(context, shell.home), askMs));
+}
+
+async function askMember(context: Context, shell: Here): Promise<void> {
+  // A context written by hand may name one file for all three; replacing it would lose the key.
+  if (context.certificate === context.key || context.certificate === context.ca) return;
+  const own = await readPerson(context.certificate);
+  if (own === null || loginIdOf(own.name) !== undefined || validityOf(own.certificate, Date.now()) !== "due") return;
+  await withApi(context, async (api) => {
+    const options = { idempotencyKey: randomUUID(), timeoutMs: askMs };
+    const { certificate } = await api.call<CertificateAnswer>("POST", apiPaths.operators.renew, options);
+    if (personOf(certificate)?.until !== own.until) await save(context.certificate, certificate, shell);
+  });
+}
+
+async function save(path: string, certificate: string, shell: Here): Promise<void> {
+  const person = personOf(certificate);
+  // From a member whose clock is far off.
+  if (person === null || !isValidAt(person.certificate, Date.now())) return;
+  await writeDurably(path, certificate);
+  shell.err(`note: renewed the certificate of ${person.name} until ${momentText(person.until)}\n`);
+}
+
+async function withApi(context: Context, use: (api: Api) => Promise<void>): Promise<void> {
+  const api = openHttpsApi(context.endpoints, await readCredentials(context));
+  await use(api).finally(() => api.close());
+}

@@ -1,0 +1,43 @@
+/** For commands that must work on a bad day: when no quorum confirms a read, they take what the member has, and say so. */
+import { Failure } from "../terminal/failure.ts";
+import type { Shell } from "../terminal/shell.ts";
+import type { Api } from "./api.ts";
+
+export interface StaleReads extends Api {
+  /** Whether the latest read was stale. */
+  readonly isStale: () => boolean;
+}
+
+export const staleNote = "note: stale: there is no quorum, so this is what one member last knew; see: aether cluster status\n";
+
+/** A refusal takes 5 s, so the reads that follow one do not ask for a quorum. */
+const againMs = 30_000;
+
+/** A member that has restarted alone is `not_ready`, and its hint says whether it serves stale reads. */
+const lacksQuorum = ({ reason, hint }: Failure): boolean =>
+  reason === "no_leader" || reason === "deadline" || (reason === "not_ready" && hint.includes("?consistency=stale"));
+
+export function withStaleReads(api: Api, shell: Pick<Shell, "err">): StaleReads {
+  let refusedAt: number | null = null;
+  const read = async <A>(path: string, get: (path: string) => Promise<A>): Promise<A> => {
+    if (refusedAt === null || performance.now() > refusedAt + againMs) {
+      try {
+        const answer = await get(path);
+        refusedAt = null;
+        return answer;
+      } catch (error) {
+        if (!(error instanceof Failure) || !lacksQuorum(error)) throw error;
+        if (refusedAt === null) shell.err(staleNote);
+        refusedAt = performance.now();
+      }
+    }
+    return get(`${path}${path.includes("?") ? "&" : "?"}consistency=stale`);
+  };
+  return {
+    ...api,
+    call: (method, path, options) =>
+      method === "GET" ? read(path, (asked) => api.call(method, asked, options)) : api.call(method, path, options),
+    bytes: (path, options) => read(path, (asked) => api.bytes(asked, options)),
+    isStale: () => refusedAt !== null,
+  };
+}

@@ -1,0 +1,50 @@
+/** One node's row: reading it, asking for a change of its duty, and following that to its end. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Api, NodeAnswer, Written } from "../context/api.ts";
+import { exit, Failure } from "../terminal/failure.ts";
+import { waitFor, type Probed } from "../terminal/wait.ts";
+
+export const readNode = (api: Api, name: string): Promise<NodeAnswer> => api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
+
+/** The row, or null when the node is not (or no longer) known. */
+export async function findNode(api: Api, name: string): Promise<NodeAnswer | null> {
+  try {
+    return await readNode(api, name);
+  } catch (error) {
+    if (error instanceof Failure && error.code === exit.notFound) return null;
+    throw error;
+  }
+}
+
+/** What one member has of a node, for commands that work without a quorum. Null when none says. */
+export const peekNode = (api: Api, name: string): Promise<NodeAnswer | null> =>
+  api.call<NodeAnswer>("GET", `${apiPaths.nodes.get(name)}?consistency=stale`, { timeoutMs: 3_000 }).catch((error: unknown) => {
+    if (error instanceof Failure) return null;
+    throw error;
+  });
+
+/** Asks for a change of duty. The request key makes it one request however often the connection breaks. */
+export const askDuty = (api: Api, name: string, verb: "drain" | "undrain" | "shutdown", body: object): Promise<Written> =>
+  api.call<Written>("POST", apiPaths.nodes[verb](name), { body, idempotencyKey: randomUUID() });
+
+export interface DutyWait {
+  readonly api: Api;
+  readonly name: string;
+  readonly what: string;
+  readonly withinMs: number;
+  readonly say: (text: string) => void;
+}
+
+/** Probes the row until `judge` is content. A leader change on the way is waited out. */
+export function followNode<A>(w: DutyWait, judge: (node: NodeAnswer | null) => Probed<A> | Promise<Probed<A>>): Promise<A> {
+  const hint = `it goes on without you: aether node show ${w.name}`;
+  return waitFor({ what: w.what, withinMs: w.withinMs, everyMs: 100, say: w.say, hint }, async () => {
+    try {
+      return await judge(await findNode(w.api, w.name));
+    } catch (error) {
+      if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
+      throw error;
+    }
+  });
+}

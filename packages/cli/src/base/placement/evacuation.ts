@@ -1,0 +1,94 @@
+/** What happens to the instances of a node that drains. */
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { Api } from "../context/api.ts";
+import { counted } from "../terminal/counted.ts";
+import { orNull, readCarried, readWorkload } from "./read.ts";
+import { reasonsText, statusText } from "./text.ts";
+
+/** Of so many workloads one look reads the details. */
+const detailedMax = 10;
+
+interface Move {
+  readonly text: string;
+  /** Something is under way that ends by itself. */
+  readonly busy: boolean;
+}
+
+export class Evacuation {
+  /** Of the instances that left: their data is still on the node. */
+  readonly volumes = new Set<string>();
+  readonly #api: Api;
+  readonly #node: string;
+  readonly #tell: (line: string) => void;
+  /** What was last told of each instance that has not arrived. */
+  readonly #open = new Map<InstanceShown, Move>();
+
+  constructor(api: Api, node: string, tell: (line: string) => void) {
+    this.#api = api;
+    this.#node = node;
+    this.#tell = tell;
+  }
+
+  /** Before the drain is asked for: a quick move would be over before the first look. */
+  async begin(): Promise<void> {
+    const { instances = [] } = (await orNull(readCarried(this.#api, this.#node))) ?? {};
+    for (const instance of instances) this.#open.set(instance, resting("has to move"));
+  }
+
+  /** Tells what has changed. Undefined once no instance is on the node or on its way. */
+  async look(): Promise<{ readonly text: string; readonly advanced: boolean; readonly busy: boolean } | undefined> {
+    const before = this.#open.size;
+    if (before === 0) return undefined;
+    const carried = await readCarried(this.#api, this.#node);
+    const here = new Set(carried.instances.filter(({ state }) => state !== "unknown").map(({ placement }) => placement));
+    const goneFirst = [...this.#open.keys()].toSorted((a, b) => Number(here.has(a.placement)) - Number(here.has(b.placement)));
+    for (const [name, instances] of [...Map.groupBy(goneFirst, ({ workload }) => workload)].slice(0, detailedMax)) {
+      const workload = await orNull(readWorkload(this.#api, name));
+      for (const { id, node, driver } of workload?.volumes ?? [])
+        if (node === this.#node && !isShared(driver)) this.volumes.add(id);
+      for (const instance of instances) {
+        const move = workload === null ? resting("cannot be read") : moveOf(instance, workload);
+        if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);
+        if (move.busy || here.has(instance.placement)) this.#open.set(instance, move);
+        else this.#open.delete(instance);
+      }
+    }
+    const { size } = this.#open;
+    if (size === 0) return undefined;
+    return {
+      text: `${counted(size, "instance")} to go`,
+      advanced: size < before,
+      busy: [...this.#open.values()].some(({ busy }) => busy),
+    };
+  }
+}
+
+const going = (text: string): Move => ({ text, busy: true });
+const resting = (text: string): Move => ({ text, busy: false });
+
+function moveOf({ name, placement, node }: InstanceShown, workload: WorkloadShown): Move {
+  const old = workload.instances.find((each) => each.placement === placement);
+  const next = workload.instances.find((each) => each.name === name && each.node !== node);
+  if (next?.ready === true) return resting(`moved to ${next.node}`);
+  if (next !== undefined) {
+    const isStuck = ["restarting", "failed", "succeeded", "unknown"].includes(next.state);
+    return isStuck ? resting(`on ${next.node}: ${statusText(next)}`) : going(`moves to ${next.node}`);
+  }
+  if (old?.state === "succeeded" || old?.state === "failed" || old?.state === "stopped") return resting(old.state);
+  if (old?.state === "stopping") return going("is stopping");
+  if (workload.type === "daemon") return old === undefined ? resting("stopped") : resting("stops last");
+  if (workload.waiting !== null && workload.waiting.reasons.length > 0)
+    return resting(`waits for a node: ${reasonsText(workload.waiting)}`);
+  if (old === undefined)
+    return workload.instances.length < workload.desired && workload.type !== "job" ? going("is stopping") : resting("stopped");
+  if (workload.type === "job") return going("runs to its end");
+  if (workload.ready === workload.desired && workload.volumes?.some((each) => each.node === node && !isShared(each.driver)))
+    return resting("has to stop, since its data is here; clients on this node leave first");
+  const [down, { maxUnavailable }] = [workload.desired - workload.ready, workload.spec];
+  return resting(
+    down >= maxUnavailable
+      ? `waits: ${down} of ${workload.name} not ready, and max_unavailable is ${maxUnavailable}`
+      : "has to move",
+  );
+}

@@ -1,0 +1,28 @@
+/** Reads workloads and their instances. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
+import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { Api } from "../context/api.ts";
+import type { ListRoute } from "../context/list-items.ts";
+import { Failure } from "../terminal/failure.ts";
+
+export const workloadsRoute: ListRoute<WorkloadSummary> = {
+  path: apiPaths.workloads.list,
+  name: "workloads",
+  idOf: ({ name }) => name,
+};
+
+export const readWorkload = (api: Api, name: string): Promise<WorkloadShown> => api.call("GET", apiPaths.workloads.get(name));
+
+export const readCarried = (
+  api: Api,
+  node: string,
+): Promise<{ readonly instances: readonly InstanceShown[]; readonly reserved: Amounts }> =>
+  api.call("GET", apiPaths.workloads.onNode(node));
+
+/** For a read that only adds detail: null when it fails. */
+export const orNull = <A>(read: Promise<A>): Promise<A | null> =>
+  read.catch((error: unknown) => {
+    if (error instanceof Failure) return null;
+    throw error;
+  });

@@ -1,0 +1,25 @@
+/** What instances use, read and in words. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { Api } from "../context/api.ts";
+import type { Column } from "../terminal/table.ts";
+
+export async function readUsage(
+  api: Api,
+  only: Readonly<Record<string, string | undefined>>,
+): Promise<readonly InstanceUsageShown[]> {
+  const query = new URLSearchParams(Object.entries(only).filter((entry): entry is [string, string] => entry[1] !== undefined));
+  const path = `${apiPaths.workloads.usage}?${query.toString()}`;
+  return (await api.call<{ readonly instances: readonly InstanceUsageShown[] }>("GET", path)).instances;
+}
+
+/** In cores, as a workload file gives it. */
+export const coresText = (millis: number | null | undefined): string => (millis == null ? "-" : (millis / 1_000).toFixed(2));
+export const sizeText = (bytes: number | null | undefined): string => (bytes == null ? "-" : bytesText(bytes));
+
+export const usageColumns: readonly Column<Pick<InstanceUsageShown, "usage">>[] = [
+  { title: "CPU", cell: ({ usage }) => coresText(usage?.cpuMillis), right: true },
+  { title: "MEMORY", cell: ({ usage }) => sizeText(usage?.memoryBytes), right: true },
+  { title: "DISK", cell: ({ usage }) => sizeText(usage?.diskBytes), right: true },
+];

@@ -1,0 +1,23 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { Api } from "../context/api.ts";
+import { allItems, type ListRoute } from "../context/list-items.ts";
+import { exit, Failure } from "../terminal/failure.ts";
+
+export const volumesRoute: ListRoute<VolumeShown> = { path: apiPaths.workloads.volumes, name: "volumes", idOf: ({ id }) => id };
+
+export const readVolume = async (api: Api, id: string): Promise<VolumeShown | undefined> =>
+  (await allItems(api, volumesRoute, { prefix: id, limit: 1 })).items.find((each) => each.id === id);
+
+export async function requireVolume(api: Api, id: string): Promise<VolumeShown> {
+  const volume = await readVolume(api, id);
+  if (volume !== undefined) return volume;
+  throw new Failure(exit.notFound, `there is no volume ${JSON.stringify(id)}`, "see: aether volume list");
+}
+
+export const stateText = ({ deleting, inUse, replication }: VolumeShown): string =>
+  deleting ? "deleting" : replication?.promoting === true ? "promoting" : inUse ? "in use" : "idle";
+
+export const lossText = (ms: number | null): string =>
+  ms === null ? "everything" : ms === 0 ? "nothing" : `up to ${spanText(ms)} of writes`;

@@ -1,0 +1,134 @@
+/** The part of a cluster that lives on this computer: its journal, its folder and the provider of its instances. */
+import { existsSync } from "node:fs";
+import { mkdir, readdir, rename } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { make as redact } from "effect/Redacted";
+import type { CertificateIssuer } from "@aether/cloud/internal/certificates/issuer";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { agentFoldersOf } from "@aether/cloud/internal/local/layout";
+import { isLock, takeLock } from "@aether/cloud/internal/local/lock";
+import { nodeLabels } from "@aether/cloud/internal/contract/labels";
+import { makeLocalProvider } from "@aether/cloud/internal/local";
+import type { CloudProvider, InstanceSpec } from "@aether/cloud/internal/contract/provider";
+import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { adoptRotatedSecret } from "../pki/rotated-secret.ts";
+import { edgeIssuer } from "@aether/node/internal/base/pki/edge-issuer";
+import { readJournal, type Journal, type JournalNode } from "../home/journal.ts";
+import { caFile, pairOf } from "../pki/pki.ts";
+import { clusterFolder, type ClusterFolder } from "../home/home.ts";
+import { refuseHalfRecovered } from "../home/recover-journal.ts";
+import { exit, Failure } from "../terminal/failure.ts";
+import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
+import { findDaemon } from "../bundle/find-daemon.ts";
+
+const graceMs = 15_000;
+/** A killed command may take a moment to be gone. */
+const lockWaitMs = 2_000;
+
+/** The provider of the cluster's instances. */
+export const localProvider = (name: string, folder: ClusterFolder): CloudProvider =>
+  makeLocalProvider({
+    cluster: name,
+    registryDir: folder.registry,
+    nodesDir: folder.nodes,
+    daemon: findDaemon(),
+    graceMs,
+    issuer: keptIssuer(name, folder),
+  });
+
+/** The provider of its agents. Those that it starts dial `agentsJoin`. */
+export const localAgentProvider = (name: string, { root }: ClusterFolder, agentsJoin: readonly string[] = []): CloudProvider =>
+  makeLocalProvider({
+    cluster: name,
+    ...agentFoldersOf(root),
+    daemon: { ...findDaemon(), nodeOptions: agentNodeOptions },
+    graceMs,
+    agentsJoin,
+    beforeDelete: async (dataDir) => {
+      await endWorkIn(dataDir, "kill");
+      await retireVolumes(dataDir, retiredVolumesIn(root));
+    },
+  });
+
+export const retiredVolumesIn = (root: string): string => join(root, "retired-volumes");
+
+/** They outlast their agent's folder, until the cluster is destroyed. */
+async function retireVolumes(dataDir: string, retired: string): Promise<void> {
+  const volumes = join(dataDir, "volumes");
+  if (!existsSync(volumes) || (await readdir(volumes)).length === 0) return;
+  await mkdir(retired, { recursive: true, mode: 0o700 });
+  await rename(volumes, join(retired, `${basename(dirname(dataDir))}-${Date.now()}`));
+}
+
+/** Signs with the CA of the secret that is kept in the cluster's folder; nothing is read before it is asked. */
+const keptIssuer = (name: string, folder: ClusterFolder): CertificateIssuer =>
+  edgeIssuer(async () => {
+    const secret = (await adoptRotatedSecret(folder)) ?? (await readIfThere(folder.secret));
+    if (secret !== null) return deriveCa(secret.trim(), name);
+    return { why: `there is no cluster secret in ${folder.secret}, so no cluster CA to sign a certificate; import one instead` };
+  });
+
+/** The journal of a cluster that was bootstrapped from here. */
+export async function requireJournal(home: string, name: string): Promise<{ journal: Journal; folder: ClusterFolder }> {
+  const bare = clusterFolder(home, name);
+  const journal = await readJournal(bare.journal);
+  await refuseHalfRecovered(bare, name);
+  if (journal === null) {
+    const hint =
+      "its instances can only be managed where it was bootstrapped (AETHER_HOME); status, nodes and settings work from here";
+    throw new Failure(exit.notFound, `there is no bootstrap journal of cluster ${name} in ${bare.root}`, hint);
+  }
+  return { journal, folder: clusterFolder(home, name, journal.settings.dataDir) };
+}
+
+/** What the provider is asked for; the same for the same journal, always. */
+export function instanceSpec(journal: Journal, clusterId: string, node: JournalNode, folder: ClusterFolder): InstanceSpec {
+  return {
+    key: { cluster: journal.name, node: node.name, attempt: node.member },
+    name: node.name,
+    address: node.address,
+    labels: nodeLabels({ id: clusterId, name: journal.name }, node.name),
+    userData: redact(`${JSON.stringify(nodeFile(journal, clusterId, node, folder), null, 2)}\n`),
+  };
+}
+
+/** The daemon's configuration; contracts.md, "the daemon's configuration". Certificates are named by path: no secret is in it. */
+function nodeFile(journal: Journal, clusterId: string, node: JournalNode, folder: ClusterFolder) {
+  const listen = parseAddress(node.address);
+  if (listen === null) throw new Error(`${node.name} has no address to listen on: ${node.address}`);
+  const pair = pairOf(folder.pki, node.name);
+  const { raft, history, backup } = node.madeWith ?? journal.settings;
+  return {
+    cluster: { id: clusterId, name: journal.name },
+    node: { name: node.name, member: node.member },
+    listen,
+    advertise: node.address,
+    dataDir: join(folder.nodes, node.name, "data"),
+    seeds: node.seeds,
+    tls: { ca: `file:${caFile(folder.pki)}`, certificate: `file:${pair.certificate}`, key: `file:${pair.key}` },
+    raft,
+    history,
+    backup: backup && { ...withoutUnsetKeys(backup), remoteToken: backup.remoteToken ? `file:${folder.backupToken}` : null },
+  };
+}
+
+/** One command at a time changes a cluster's instances. */
+export async function withClusterLock<A>(folder: ClusterFolder, purpose: string, run: () => Promise<A>): Promise<A> {
+  if (process.platform !== "linux") {
+    const message = `local clusters need Linux: instances are known by /proc, which ${process.platform} does not have`;
+    throw new Failure(exit.failed, message, "run this on a Linux machine, in a VM or in a container");
+  }
+  const taken = await takeLock(folder.lock, purpose, lockWaitMs);
+  if (!isLock(taken)) {
+    const message = `another aether command works on this cluster: process ${taken.pid} (${taken.purpose})`;
+    throw new Failure(exit.rejected, message, "wait for it to end, then run this again");
+  }
+  try {
+    return await run();
+  } finally {
+    await taken.release();
+  }
+}

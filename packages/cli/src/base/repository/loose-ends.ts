@@ -1,0 +1,41 @@
+/** What a restore has not brought back, each with its command. */
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import type { RestorePlan } from "../context/api.ts";
+import { printable } from "../terminal/printable.ts";
+
+const shownMax = 50;
+/** The reasons are part of a plan's digest, which members of different releases compare. So they cannot gain commands. */
+const lookAt: Readonly<Record<string, string>> = { volume: "volume show ", machine: "machine history " };
+
+/** The reason of a thing that was kept ends with its command, where there is one. */
+export function looseEndsOf(
+  plan: Pick<RestorePlan, "kept" | "goesOn" | "deployments" | "missingVolumes" | "missingArtifacts">,
+): readonly LooseEnd[] {
+  const { kept, goesOn = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
+  return [
+    ...goesOn,
+    ...deployments.map(({ service }) => ({
+      what: `${service} is not back yet`,
+      command: `aether app status --watch ${service}`,
+    })),
+    ...missingVolumes.map((id) => ({ what: `the data of volume ${id}`, command: `aether volume restore ${id}` })),
+    ...missingArtifacts.map(({ digest, file }) => ({
+      what: `the bytes of artifact ${shortDigest(digest)} (${file}), unless the remote has them`,
+      command: "aether artifact upload FILE",
+    })),
+    ...kept.map(({ noun, id, why }) => {
+      const [, reason = why, command = `aether ${lookAt[noun] ?? `events --for ${noun}/`}${id}`] =
+        /^(.*): (aether .*?)(?: does it| changes that| brings up new ones)?$/.exec(why) ?? [];
+      return { what: `${noun} ${id}: ${reason}`, command };
+    }),
+  ];
+}
+
+/** Empty when there are none. `flags` follow each command. */
+export function renderLooseEnds(ends: readonly LooseEnd[], flags = ""): string {
+  if (ends.length === 0) return "";
+  const lines = ends.slice(0, shownMax).map(({ what, command }) => `  ${printable(what)}\n    ${printable(command)}${flags}\n`);
+  const more = ends.length > shownMax ? `  … and ${ends.length - shownMax} more; -o json has all in notBack\n` : "";
+  return `not as in the backup:\n${lines.join("")}${more}`;
+}

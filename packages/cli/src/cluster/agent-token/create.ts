@@ -1,0 +1,67 @@
+/** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
+import { randomUUID } from "node:crypto";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
+import type { NodeAnswer, NodesAnswer } from "../../base/context/api.ts";
+import { readCredentials } from "../../base/context/credentials.ts";
+import { viewCluster, type MemberView } from "../../base/members/members.ts";
+import { profileOf } from "../../base/nodes/profile.ts";
+import { withAgents } from "../../base/nodes/with-agents.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { flagMs } from "../../base/terminal/span.ts";
+
+interface Created {
+  readonly answer: { readonly id: string; readonly expires: number };
+}
+
+export const run: Run = (call, shell) => {
+  const uses = call.integer("uses") ?? 1;
+  const wanted = {
+    ...profileOf(call, call.texts("label")),
+    name: call.text("name"),
+    ttlMs: ttlOf(call.text("ttl") ?? "1h"),
+    uses,
+  };
+  return withAgents(call, shell, async (connection) => {
+    const { api, context } = connection;
+    const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+    const { text: token, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
+    const options = { body: { ...wanted, hash }, idempotencyKey: randomUUID() };
+    const { id, expires } = (await api.call<Created>("POST", apiPaths.agentTokens.create, options)).answer;
+    // Asked only now, because the ports for agents open with the first token.
+    const addresses = joinAddresses(nodes, (await viewCluster(connection, shell.home)).members);
+    const [first = "HOST:PORT"] = addresses;
+    const command = `aether agent join ${first.startsWith("[") ? `'${first}'` : first} --token ${token}`;
+    const words = `token ${id} allows ${counted(uses, "join")} until ${momentText(expires)} UTC. On the box:\n\n  ${command}\n`;
+    const bare = call.switched("command") ? command : call.switched("quiet") ? token : null;
+    printResult(call, shell, { id, token, expires, uses, addresses, command }, bare ?? words);
+    if (bare === null && call.output !== "json" && addresses.every((address) => isLoopback(parseAddress(address)?.host ?? "")))
+      shell.err("note: the members listen on loopback only, so only this computer can join\n");
+    return exit.done;
+  });
+};
+
+/** Lower is better. The log's contact lags behind a death, and says nothing of the port for agents. */
+function rank({ name, contact, duty }: NodeAnswer, views: readonly MemberView[]): number {
+  const view = views.find((member) => member.name === name);
+  if (typeof view?.agentFault === "string") return 4;
+  return (view?.answers === true ? 0 : 2) + (contact === "reachable" && duty === "on-duty" ? 0 : 1);
+}
+
+const joinAddresses = (members: readonly NodeAnswer[], views: readonly MemberView[]): readonly string[] =>
+  members
+    .toSorted((a, b) => rank(a, views) - rank(b, views))
+    .flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
+
+/** Flags of the kind "duration" end at a day. */
+export function ttlOf(text: string): number {
+  const ms = flagMs(text);
+  if (ms >= 1_000 && ms <= 366 * 86_400_000) return ms;
+  throw usage(`--ttl ${JSON.stringify(text)}: a duration from 1s to 366d is expected`, "for example --ttl 30m, or --ttl 7d");
+}

@@ -1,0 +1,60 @@
+/** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { GenerationAnswer } from "@aether/core/internal/cluster/generation/routes";
+import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { allItems } from "../../base/context/list-items.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { renderTable } from "../../base/terminal/table.ts";
+import { nodeColumns } from "../node/columns.ts";
+import { readActiveAgents } from "../../base/nodes/roster.ts";
+import { withAgents } from "../../base/nodes/with-agents.ts";
+
+const shownMax = 50;
+
+/** A replica may have been promoted in what the recovery has lost. A cluster from a backup does not know which node that was. */
+export const volumesInDoubt = (
+  volumes: readonly Pick<VolumeShown, "id" | "node" | "replication">[],
+  unreported: readonly string[],
+): readonly string[] =>
+  volumes.flatMap(({ id, node, replication }) =>
+    replication !== null && !unreported.includes(node) && (replication.node === null || unreported.includes(replication.node))
+      ? id
+      : [],
+  );
+
+export const run: Run = (call, shell) =>
+  withAgents(call, shell, async ({ api, context }) => {
+    const { generation, settled } = await api.call<GenerationAnswer>("GET", apiPaths.generation.get);
+    const nodes = settled
+      ? []
+      : (await readActiveAgents(api)).filter(({ agent }) => generation === null || agent?.generation !== generation);
+    const unreported = nodes.map(({ name }) => name);
+    const volumes = nodes.length === 0 ? [] : volumesInDoubt((await allItems(api, volumesRoute, {})).items, unreported);
+    const result = { generation, unreported, abandoned: 0, ...(volumes.length > 0 && { volumesInDoubt: volumes }) };
+    const listed = (most: number): string =>
+      `not reported yet:\n${renderTable(nodeColumns, nodes.slice(0, most), false, shell.columns)}` +
+      (volumes.length === 0 ? "" : `one of them may have newer data of: ${someOf(volumes, most)}\n`);
+    if (nodes.length === 0 || call.switched("dry-run")) {
+      printResult(call, shell, result, nodes.length === 0 ? "the cluster waits for no agent" : listed(nodes.length).trimEnd());
+      return exit.done;
+    }
+    shell.err(listed(shownMax) + (nodes.length > shownMax ? `… and ${nodes.length - shownMax} more; --dry-run shows all\n` : ""));
+    const doubt = volumes.length === 0 ? "" : `, and start ${counted(volumes.length, "volume")} from data that may be old`;
+    const what = `the cluster will go on without knowing what runs on ${counted(nodes.length, "agent")}${doubt}`;
+    await confirmByName(shell, what, context.cluster.name, call.switched("yes"));
+    const { answer } = await api.call<{ answer: { abandoned: number } }>("POST", apiPaths.generation.settle, {
+      idempotencyKey: randomUUID(),
+    });
+    const words =
+      `no longer waiting for ${counted(answer.abandoned, "agent")}; an agent that returns is still accepted\n` +
+      "next: for each box that is gone for good, aether node revoke NODE";
+    printResult(call, shell, { ...result, ...answer }, words);
+    return exit.done;
+  });

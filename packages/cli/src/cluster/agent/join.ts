@@ -1,0 +1,148 @@
+/** `aether agent join`: the command itself joins, so a refusal leaves nothing running. Then it starts the daemon. */
+import { existsSync } from "node:fs";
+import type { Token } from "@aether/core/internal/cluster/agent-protocol/token";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
+import { shellWord } from "@aether/node/internal/agent/host";
+import { isFinal } from "@aether/node/internal/agent/link/join";
+import { joinCluster } from "@aether/node/internal/agent/link/join-cluster";
+import { checkedAddresses, checkedToken } from "@aether/node/internal/agent/link/join-settings";
+import type { AgentIdentity, Ending } from "@aether/node/internal/agent/ports";
+import { version } from "@aether/node/internal/base/process/version";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { homePath, readTextFile } from "../../base/terminal/text-file.ts";
+import { boxCommand, variable, type Box } from "./box.ts";
+import { followAgent, startAgent, stopAgent } from "./daemon.ts";
+import { describeAgent, endingText } from "./status.ts";
+import { agentCommand, agentEnvironment } from "./supervisor.ts";
+
+interface Order {
+  readonly addresses: readonly string[];
+  readonly token: Token | undefined;
+  readonly withinMs: number;
+  readonly say: (text: string) => void;
+}
+
+const timerMsMax = 2 ** 31 - 1;
+
+export const run = boxCommand(async (box, call, shell) => {
+  const progress = follow(shell);
+  const order: Order = {
+    addresses: checkedAddresses(call.args["members"] ?? variable(shell, "AETHER_JOIN") ?? ""),
+    token: await readToken(call, shell),
+    withinMs: Math.min(timerMsMax, Math.ceil(call.duration("timeout") ?? 30_000)),
+    say: (text) => progress.say(printable(text)),
+  };
+  return untilInterrupted(shell, async () => {
+    // A second pass is for an agent that learns only now that it was revoked or shut down.
+    for (;;) {
+      const known = await box.folder.readIdentity();
+      const changed = known === null || known.ended !== undefined;
+      const identity = changed ? await joinAnew(box, order, known) : checkedSame(box, order, known);
+      progress.end();
+      if (call.switched("foreground")) return becomeAgent(box, order, shell);
+      const status = await bringOnDuty(box, order, identity);
+      progress.end();
+      if (typeof status === "string" && changed) throw needsToken(box, { ...identity, ended: status });
+      if (typeof status === "string") continue;
+      const shown = describeAgent(box, (await box.folder.readIdentity()) ?? identity, status);
+      const duty = dutyWord(status.duty ?? "joining").replace("-", " ");
+      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}`;
+      printResult(call, shell, { ...shown, changed }, shown.unit === null ? words : `${words}; it runs as ${shown.unit}`);
+      if (!changed && order.token !== undefined) shell.err("note: the token was not used; a second agent needs another --name\n");
+      if (shown.unit === null)
+        shell.err(`note: the agent will not survive a reboot; to start it again: ${box.spell("aether agent join")}\n`);
+      return exit.done;
+    }
+  });
+});
+
+async function readToken(call: Invocation, shell: Shell): Promise<Token | undefined> {
+  const given = call.text("token") ?? variable(shell, "AETHER_TOKEN");
+  if (given !== undefined && given !== "-" && !given.startsWith("@")) {
+    if (existsSync(given)) throw usage("the token is the name of a file", `to read it: --token @${shellWord(given)}`);
+    return checkedToken(given);
+  }
+  const file = given?.replace(/^@/, "") ?? variable(shell, "AETHER_TOKEN_FILE");
+  if (file === undefined) return undefined;
+  if (file === "-" && shell.inIsTerminal) return checkedToken(await shell.ask("token: "));
+  return checkedToken(await readTextFile(homePath(file), { what: "the token", bytesMax: 4_096 }));
+}
+
+async function joinAnew(
+  box: Box,
+  { addresses, token, withinMs, say }: Order,
+  ended: AgentIdentity | null,
+): Promise<AgentIdentity> {
+  const { folder, name } = box;
+  if (token === undefined) throw needsToken(box, ended);
+  if (addresses.length === 0) throw usage("the address of a member is missing", "aether agent join HOST:PORT --token TOKEN");
+  say(`joining at ${addresses.join(", ")}`);
+  if (ended !== null) await stopAgent(box);
+  const result = await folder.locked(async () => {
+    // Another command may have been faster.
+    const stored = await folder.readIdentity();
+    if (stored !== null && stored.ended === undefined) return checkedSame(box, { token }, stored);
+    if (stored !== null) await folder.clear();
+    return joinCluster(folder, { addresses, token, name }, AbortSignal.timeout(withinMs), ({ message }) =>
+      say(`${message}; trying again`),
+    );
+  });
+  if (!("reason" in result)) return result;
+  throw new Failure(isFinal(result) ? exit.rejected : exit.notReady, printable(result.message), printable(result.hint));
+}
+
+function needsToken({ folder }: Box, identity: AgentIdentity | null): Failure {
+  const hint = "join with --token; an operator makes one: aether agent token create";
+  if (identity?.ended === undefined) return usage(`a token is needed: no agent has joined in ${folder.path}`, hint);
+  return new Failure(exit.rejected, `node ${identity.name} ${endingText[identity.ended]}`, hint);
+}
+
+function checkedSame({ spell, name }: Box, { token }: Pick<Order, "token">, identity: AgentIdentity): AgentIdentity {
+  const leave = `first run \`${spell("aether agent leave")}\``;
+  if (token !== undefined && token.clusterId !== identity.clusterId) {
+    const message = `the token is foreign: this box is node ${identity.name} of another cluster`;
+    throw new Failure(exit.rejected, message, `to move it, ${leave}; if its cluster was recovered, join without a token`);
+  }
+  if (name === undefined || name === identity.name) return identity;
+  throw new Failure(
+    exit.rejected,
+    `this agent has joined as ${identity.name}, not ${name}`,
+    `leave out --name; to rename it, ${leave}`,
+  );
+}
+
+async function bringOnDuty(
+  box: Box,
+  { addresses, withinMs, say }: Order,
+  identity: AgentIdentity,
+): Promise<AgentStatus | Ending> {
+  const running = await askAgent(box.folder.path, { t: "status" });
+  if (running?.version !== version) {
+    say(running === null ? "starting the agent" : `restarting the agent, which runs version ${running.version}`);
+    if (running !== null) await stopAgent(box);
+    await startAgent(box, identity);
+  }
+  const hint = `the agent keeps trying: ${box.spell("aether agent status")}`;
+  const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, say };
+  return followAgent(
+    box,
+    { t: "addresses", addresses },
+    waiting,
+    ({ duty }) => ![null, "joining", "shutting-down"].includes(duty),
+  );
+}
+
+/** The daemon replaces this process, and with it the arguments that hold the token. */
+async function becomeAgent({ folder }: Box, { addresses }: Order, shell: Shell): Promise<never> {
+  await shell.drained();
+  const command = agentCommand(folder.path);
+  process.execve?.(command[0], command, { ...agentEnvironment(shell.env), AETHER_JOIN: addresses.join(",") });
+  throw new Failure(exit.failed, "this system cannot replace a process", "leave out --foreground");
+}

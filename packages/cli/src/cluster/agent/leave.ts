@@ -1,0 +1,79 @@
+/** `aether agent leave`: the daemon tells the cluster, because it also ends the node's work. One that is stopped is started for that. */
+import { existsSync } from "node:fs";
+import { rmdir } from "node:fs/promises";
+import { takesRoomOn } from "@aether/core/internal/storage/volume/order";
+import { askAgent } from "@aether/node/internal/agent/control";
+import { AgentFault } from "@aether/node/internal/agent/host";
+import type { AgentIdentity } from "@aether/node/internal/agent/ports";
+import { endWork } from "@aether/node/internal/agent/workloads/resources/end-work";
+import { volumesOf } from "@aether/node/internal/agent/workloads/tasks/view";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { boxCommand, mayBelongToRoot, notJoined, type Box } from "./box.ts";
+import { followAgent, startAgent, stopAgent } from "./daemon.ts";
+
+export const run = boxCommand(async (box, call, shell) => {
+  const force = call.switched("force");
+  let told = true;
+  const tolerate = (error: unknown): null => {
+    if (!force || !(error instanceof Failure || error instanceof AgentFault)) throw error;
+    shell.err(`warning: ${error.message}\n`);
+    told = false;
+    return null;
+  };
+  const identity = await box.folder.readIdentity().catch(tolerate);
+  const changed = identity !== null || !told;
+  const name = identity?.name ?? null;
+  if (box.name !== undefined && told && box.name !== name) throw notJoined(box);
+  if (!changed && (box.others.length > 0 || mayBelongToRoot())) throw notJoined(box);
+  if (identity !== null && identity.ended === undefined) {
+    if (!force) await refuseWithVolumes(box, identity.name);
+    const withinMs = call.duration("timeout") ?? (force ? 5_000 : 30_000);
+    await untilInterrupted(shell, () => tellCluster(box, identity, withinMs, shell)).catch(tolerate);
+  }
+  box.supervisor.remove();
+  await stopAgent(box);
+  if (changed || force) await removeFiles(box);
+  const words = told
+    ? `node ${name} has left the cluster`
+    : "the agent is removed from this box; the cluster has not confirmed it";
+  printResult(
+    call,
+    shell,
+    { name, changed, told: changed && told },
+    changed ? words : `no agent has joined in ${box.folder.path}`,
+  );
+  if (!told) shell.err(`hint: an operator removes the node: aether node shutdown ${name ?? "NODE"} --force --reason gone\n`);
+  return exit.done;
+});
+
+async function refuseWithVolumes(box: Box, node: string): Promise<void> {
+  const view = await box.folder.readView().catch(() => null);
+  const [id] =
+    [...(view === null ? [] : volumesOf(view))].find(([, order]) => order.wanted === "kept" && takesRoomOn(order, node)) ?? [];
+  if (id === undefined) return;
+  const hint = `see aether volume list; to leave anyway, which keeps the files on this box: ${box.spell("aether agent leave --force")}`;
+  throw new Failure(exit.rejected, `the cluster would lose the data that ${node} has of volume ${id}`, hint);
+}
+
+async function tellCluster(box: Box, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
+  const progress = follow(shell);
+  try {
+    progress.say(`node ${identity.name} is leaving`);
+    if ((await askAgent(box.folder.path, { t: "status" })) === null) await startAgent(box, identity);
+    const hint = `the agent leaves when it reaches a member; if the cluster is gone: ${box.spell("aether agent leave --force")}`;
+    await followAgent(box, { t: "leave" }, { what: "the cluster confirms", withinMs, hint }, () => false);
+  } finally {
+    progress.end();
+  }
+}
+
+async function removeFiles({ folder }: Box): Promise<void> {
+  if (!existsSync(folder.path)) return;
+  await folder.locked(() => endWork(folder, "remove").then(() => folder.clear()));
+  // It stays if it holds a log, volumes, secrets, or files of somebody else.
+  await rmdir(folder.path).catch(() => undefined);
+}

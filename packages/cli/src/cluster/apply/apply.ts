@@ -1,0 +1,248 @@
+/** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
+import { randomUUID } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { value as reveal } from "effect/Redacted";
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
+import { changeOf, type Difference } from "@aether/core/internal/config/changes";
+import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
+import type { ClusterAnswer, MemberAnswer, Written } from "../../base/context/api.ts";
+import { connectContext, contextOf } from "../../base/context/connection.ts";
+import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
+import { refuseWithoutSpare, restartMembers } from "../../base/members/restart-members.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { askMembers, type Applying } from "./applying.ts";
+import { changeText, differencesFrom, differenceTable } from "./difference.ts";
+import { updateAgents, updateJournal, withJournalLock } from "./journal-update.ts";
+import { stepsTo } from "./steps.ts";
+import { handOutToken, withToken } from "./backup-token.ts";
+import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
+
+const waitMs = 120_000;
+
+export const run: Run = async (call, shell) => {
+  const { result: plan } = await readClusterFile(call.text("config") ?? "", shell);
+  const connection = await connectContext(await contextFor(plan.name, call, shell));
+  const progress = follow(shell);
+  const withinMs = call.duration("timeout") ?? waitMs;
+  const applying = {
+    shell,
+    connection,
+    plan,
+    secrets: knownSecrets(plan, shell),
+    withinMs,
+    say: (text: string) => progress.say(text),
+  };
+  try {
+    const work = () => apply(applying, call);
+    const done = await (call.switched("dry-run") ? work() : withJournalLock(shell.home, plan.name, work));
+    progress.end();
+    const shown = done.changes.map((one) => ({ ...one, change: undefined, takesEffect: changeText(one.change, one) }));
+    printResult(
+      call,
+      shell,
+      { name: plan.name, dryRun: call.switched("dry-run"), ...done, changes: shown },
+      summary(plan, call, done),
+    );
+    return exit.done;
+  } finally {
+    progress.end();
+    connection.close();
+  }
+};
+
+/** The context of the file's cluster, whichever is current; flags and environment go before. */
+async function contextFor(name: string, call: Invocation, shell: Shell): Promise<Context> {
+  const asked = call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
+  const known = asked === "" ? contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name) : undefined;
+  const context = await contextOf(known === undefined ? call : withContext(call, known.name), shell);
+  if (context.cluster.name === name) return context;
+  const message = `the file is of cluster ${name}, and the context ${context.name} of ${context.cluster.name}`;
+  throw new Failure(
+    exit.rejected,
+    message,
+    "make it first: aether cluster bootstrap FILE; one made elsewhere needs its context here",
+  );
+}
+
+const withContext = (call: Invocation, name: string): Invocation => ({
+  ...call,
+  text: (flag) => (flag === "context" ? name : call.text(flag)),
+});
+
+interface Applied {
+  readonly changes: readonly Difference[];
+  /** Of the entry that the cluster's configuration is from now; 0 for that of its beginning. */
+  readonly index: number;
+  readonly restarted: readonly string[];
+  /** In a dry run: members that an interrupted run has not restarted. */
+  readonly waiting?: readonly string[];
+  readonly away: readonly string[];
+  /** Have another token for the backups' remote now. */
+  readonly renewed: readonly string[];
+}
+
+async function apply(asked: Applying, call: Invocation): Promise<Applied> {
+  const cluster = await asked.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+  const a = { ...asked, plan: planFor(asked.plan, cluster.configuration ?? null) };
+  const { shell, plan, connection } = a;
+  const changes = await withSecretJudged(a, differencesFrom(cluster, plan));
+  const { configurationIndex = 0 } = cluster;
+  const waiting = (await askMembers(a)).filter(wantsRestart).map(({ node }) => node);
+  if (call.output !== "json" && changes.length > 0) shell.out(differenceTable(changes));
+  refuseFixed(changes);
+  if (plan.hosts !== undefined)
+    await (await import("../hosts/inventory-change.ts")).refuseDropped(plan.hosts, connection, shell.home);
+  if (plan.hosts !== undefined && !call.switched("skip-route-check"))
+    await (await import("../hosts/route-change.ts")).refuseBrokenRoutes(plan.hosts, cluster.configuration, connection.api, shell);
+  if (changes.some(({ change }) => change === "machines")) await tellDoubts(plan, shell);
+  if (call.switched("dry-run")) return { changes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
+  const wanted = changes.filter(({ change }) => change !== "scale");
+  await refuseRoleChanges(a, cluster, wanted);
+  // Both refusals come before the token goes out: members would send it to the old remote.
+  if (wanted.length > 0 && cluster.featureLevel < ClusterConfigured.level) {
+    const hint = "aether cluster upgrade, then: aether cluster upgrade --finalize";
+    throw new Failure(
+      exit.rejected,
+      `${plan.name} is at feature level ${cluster.featureLevel} and cannot take a changed file yet`,
+      hint,
+    );
+  }
+  if (wanted.length + waiting.length > 0) await ask(a, call, wanted, waiting);
+  if (restartsMembers(wanted, waiting)) await refuseWithoutSpare({ connection, home: shell.home });
+  if ((await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get)).configurationIndex !== cluster.configurationIndex)
+    throw new Failure(
+      exit.rejected,
+      "somebody else has changed the configuration meanwhile",
+      "run this again to see the new difference",
+    );
+  const secrets = await withToken(a, wanted);
+  const done = await untilInterrupted(shell, async () => {
+    const renewed = await handOutToken({ ...a, secrets }, wanted);
+    return { ...(await configure(a, cluster, wanted)), renewed };
+  });
+  await updateJournal(shell.home, plan, secrets);
+  await updateAgents(a);
+  await followRoleChanges(a, cluster);
+  return { changes, ...done };
+}
+
+/** Whether the secret is another one tells the CA that is computed from it: the same one under another name is no difference. */
+async function withSecretJudged(a: Applying, changes: readonly Difference[]): Promise<readonly Difference[]> {
+  const { clusterSecret } = a.secrets;
+  // Neither environment nor folder has it: only its names can be compared.
+  if (clusterSecret === "elsewhere") return changes;
+  const others = changes.filter(({ key }) => key !== secretKey);
+  // Left out of the file, it is the one that was generated.
+  if (clusterSecret === null) return others;
+  const { isSecretOf } = await import("../../base/pki/pki.ts");
+  const ca = await readFile(a.connection.context.ca, "utf8");
+  if (await isSecretOf(ca, a.plan.name, reveal(clusterSecret))) return others;
+  return [...others, { key: secretKey, now: "(a secret)", wanted: "(another one)", change: changeOf(secretKey) }];
+}
+
+const secretKey = "security.cluster_secret";
+
+/** A size that the vendor has withdrawn would be noticed when a node is lost. */
+async function tellDoubts(plan: ClusterPlan, shell: Shell): Promise<void> {
+  if (plan.cloud === null) return;
+  const { doubtsAbout } = await import("../cloud/cloud-preflight.ts");
+  for (const doubt of await doubtsAbout(plan, plan.cloud, shell)) shell.err(`warning: ${doubt}\n`);
+}
+
+function refuseFixed(changes: readonly Difference[]): void {
+  const fixed = changes.filter(({ change }) => typeof change === "object");
+  if (fixed.length === 0) return;
+  const lines = fixed.map((one) => `  ${one.key} ${changeText(one.change, one)}`).join("\n");
+  const hint = "put the old values back into the file, or make another cluster; nothing was changed";
+  throw new Failure(
+    exit.rejected,
+    `${counted(fixed.length, "key")} of the file cannot change in a running cluster:\n${lines}`,
+    hint,
+  );
+}
+
+const restartsMembers = (wanted: readonly Difference[], waiting: readonly string[]): boolean =>
+  waiting.length > 0 || wanted.some(({ change }) => change === "restart");
+
+async function ask(a: Applying, call: Invocation, wanted: readonly Difference[], waiting: readonly string[]): Promise<void> {
+  const yes = call.switched("yes");
+  const restarts = restartsMembers(wanted, waiting) ? " and restarts its members one at a time" : "";
+  const what =
+    wanted.length === 0
+      ? `${waiting.join(", ")} still ${waiting.length === 1 ? "runs" : "run"} with an older Raft timing and will be restarted`
+      : `this changes ${counted(wanted.length, "key")} of ${a.plan.name}${restarts}`;
+  if (!yes && !a.shell.inIsTerminal)
+    throw new Failure(exit.rejected, `${what}, and there is no terminal to confirm it on`, "add --yes if this is what you want");
+  await confirm(a.shell, what, yes);
+}
+
+/** Step by step where Raft's timing must not change at once; members that an earlier run has not restarted come first. */
+async function configure(
+  a: Applying,
+  cluster: ClusterAnswer,
+  wanted: readonly Difference[],
+): Promise<Omit<Applied, "changes" | "renewed">> {
+  const restarted: string[] = [];
+  let away = await restart(a, restarted);
+  let { configurationIndex: index = 0 } = cluster;
+  for (const configuration of wanted.length === 0 ? [] : stepsTo(cluster.configuration, a.plan.configuration)) {
+    index = await send(a, configuration, index);
+    await awaitTaken(a, index);
+    away = await restart(a, restarted);
+  }
+  return { index, restarted, away };
+}
+
+/** Resolves with the index of the entry that the configuration is from now. */
+async function send({ connection, plan, withinMs }: Applying, configuration: unknown, replaces: number): Promise<number> {
+  const body = ConfigureCluster.of(plan.name, { configuration, replaces });
+  const options = { body, idempotencyKey: randomUUID(), timeoutMs: withinMs };
+  const { changed, index } = await connection.api.call<Written>("POST", apiPaths.cluster.command, options);
+  return changed ? index : replaces;
+}
+
+const wantsRestart = ({ configuration }: MemberAnswer): boolean => configuration?.restart === true;
+
+async function restart({ connection, shell, withinMs, say }: Applying, restarted: string[]): Promise<readonly string[]> {
+  const rolled = await restartMembers({ connection, home: shell.home, withinMs, say, wants: wantsRestart });
+  restarted.push(...rolled.restarted);
+  return rolled.away;
+}
+
+/** Until every member that answers has applied the entry: by then it says whether it wants a restart. */
+async function awaitTaken(a: Applying, index: number): Promise<void> {
+  const { withinMs, say } = a;
+  await waitFor({ what: "every member has the new configuration", withinMs, say }, async () => {
+    const late = (await askMembers(a)).filter(({ configuration }) => (configuration?.index ?? 0) < index);
+    return late.length === 0 ? { ready: null } : { waiting: `waiting for ${late.map(({ node }) => node).join(", ")}` };
+  });
+}
+
+function summary(
+  { name, file }: ClusterPlan,
+  call: Invocation,
+  { changes, restarted, away, renewed, waiting = [] }: Applied,
+): string {
+  const count = changes.filter(({ change }) => change !== "scale").length;
+  const same = `${name} has all${count < changes.length ? " but the size" : ""} that ${file} says`;
+  if (waiting.length > 0)
+    return `an older Raft timing is still used by ${waiting.join(", ")}; go on: aether cluster apply ${file}`;
+  if (call.switched("dry-run")) return count === 0 ? same : `nothing was changed; apply it: aether cluster apply ${file}`;
+  const parts = [
+    count === 0 ? same : `${name} has taken ${counted(count, "changed key")} of ${file}`,
+    renewed.length === 0 ? "" : `; ${renewed.join(", ")} got the token of the backups' remote`,
+    restarted.length === 0 ? "" : `; restarted ${[...new Set(restarted)].join(", ")}`,
+    away.length === 0 ? "" : `\n${away.join(", ")} did not answer and will find the change in the log; run this again then`,
+  ];
+  return parts.join("");
+}

@@ -1,0 +1,45 @@
+/** What one run of `aether cluster apply` works with, and the members that it asks. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
+import { viewCluster } from "../../base/members/members.ts";
+import type { Api, MemberAnswer } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export interface Applying {
+  readonly shell: Shell;
+  readonly connection: Connection;
+  readonly plan: ClusterPlan;
+  readonly secrets: KnownSecrets;
+  readonly withinMs: number;
+  readonly say: (text: string) => void;
+}
+
+const askMs = 2_000;
+
+/** Calls every member that answers, side by side. */
+export async function withMembers<A>(
+  { connection, shell }: Pick<Applying, "connection" | "shell">,
+  call: (api: Api, name: string) => Promise<A>,
+): Promise<readonly A[]> {
+  const { members } = await viewCluster(connection, shell.home);
+  return Promise.all(
+    members.flatMap(({ name, address, answers }) => {
+      if (!answers || address === null) return [];
+      const api = connection.member(address);
+      return [call(api, name).finally(() => api.close())];
+    }),
+  );
+}
+
+/** What they say of themselves; one that falls silent meanwhile is left out. */
+export async function askMembers(a: Pick<Applying, "connection" | "shell">): Promise<readonly MemberAnswer[]> {
+  const answers = await withMembers(a, (api) =>
+    api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs }).catch((error: unknown) => {
+      if (error instanceof Failure) return null;
+      throw error;
+    }),
+  );
+  return answers.filter((answer) => answer !== null);
+}

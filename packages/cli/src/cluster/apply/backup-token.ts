@@ -1,0 +1,42 @@
+/** The token of the backups' remote goes to each member by itself: it is in no log. */
+import { value as reveal, type Redacted } from "effect/Redacted";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Difference } from "@aether/core/internal/config/changes";
+import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { withMembers, type Applying } from "./applying.ts";
+
+/**
+ * Gives it to every member that answers, also when no key of the file has changed: it may be another one under the same name. What a provider
+ * keeps is asked for only when the remote changes. Resolves with whom it was news to.
+ */
+export async function handOutToken(a: Applying, wanted: readonly Difference[]): Promise<readonly string[]> {
+  const { backupToken: found } = await withToken(a, wanted);
+  if (found === "elsewhere" || (found === null && !isConcerned(wanted))) return [];
+  const remote = a.plan.settings.backup?.remote;
+  const body = { token: found === null ? null : reveal(found), ...(remote != null && { remote }) };
+  const given = await withMembers(a, async (api, name) => {
+    const { changed } = await api.call<{ readonly changed: boolean }>("PUT", apiPaths.member.backupToken, { body });
+    return changed ? [name] : [];
+  });
+  return given.flat();
+}
+
+const isConcerned = (wanted: readonly Difference[]): boolean => wanted.some(({ key }) => key.startsWith("backup.remote"));
+
+/** With the token of a changed remote. This computer keeps it for new members, who must not get the old remote's. */
+export const withToken = async (a: Applying, wanted: readonly Difference[]): Promise<Applying["secrets"]> =>
+  a.secrets.backupToken === "elsewhere" && isConcerned(wanted) ? { ...a.secrets, backupToken: await fromProvider(a) } : a.secrets;
+
+async function fromProvider({ plan, shell }: Applying): Promise<Redacted | null> {
+  const folder = clusterFolder(shell.home, plan.name);
+  const remote = await remoteOf(plan, folder, shell);
+  if (remote !== null) return remote.remoteToken;
+  const [missing] = await missingSecrets(plan, folder, shell);
+  throw new Failure(
+    exit.failed,
+    missing?.message ?? "a secret of the file was not found",
+    `expected: ${missing?.expected ?? ""}`,
+  );
+}

@@ -1,0 +1,39 @@
+/** What a cluster file says otherwise than the cluster that runs, and what becomes of it, in words. */
+import { compareConfigurations, type Change, type Difference } from "@aether/core/internal/config/changes";
+import { withMemberRoles } from "@aether/core/internal/config/member-roles";
+import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
+import type { ClusterAnswer } from "../../base/context/api.ts";
+import { renderTable } from "../../base/terminal/table.ts";
+
+type Compared = Pick<ClusterPlan, "configuration" | "references">;
+
+/** Between the file and the cluster's row. */
+export const differencesFrom = (cluster: ClusterAnswer, plan: Compared): readonly Difference[] =>
+  compareConfigurations(
+    configurationInForce(cluster),
+    withMemberRoles(plan.configuration, cluster.configuration ?? null),
+    plan.references,
+  );
+
+export function changeText(change: Change, { wanted }: Pick<Difference, "wanted">): string {
+  if (typeof change === "object") return `cannot change: ${change.never}`;
+  if (change === "scale") return `not by this command: aether cluster scale --members ${String(wanted)}`;
+  if (change === "machines") return "for machines made from now on";
+  return change === "restart" ? "restarts members, one at a time" : "at once";
+}
+
+export const valueText = (value: Difference["now"]): string =>
+  value === null ? "-" : Array.isArray(value) ? (value.length === 0 ? "none" : value.join(", ")) : String(value);
+
+/** Key by key, for people. */
+export const differenceTable = (differences: readonly Difference[]): string =>
+  renderTable(
+    [
+      { title: "KEY", cell: ({ key }) => key },
+      { title: "NOW", cell: ({ now }) => valueText(now) },
+      { title: "FILE", cell: ({ wanted }) => valueText(wanted) },
+      { title: "TAKES EFFECT", cell: (one) => changeText(one.change, one) },
+    ],
+    differences,
+  );

@@ -1,0 +1,28 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { PushAnswer } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { shortCommit } from "../../base/repository/commit-text.ts";
+
+const waitMs = 600_000;
+
+/** `aether backup push`. */
+export const run: Run = async (call, shell) => {
+  const connection = await connect(call, shell);
+  const progress = follow(shell);
+  try {
+    progress.say("pushing");
+    const body = { force: call.switched("force") };
+    const timeoutMs = call.duration("timeout") ?? waitMs;
+    const done = await connection.api.call<PushAnswer>("POST", apiPaths.backups.push, { body, timeoutMs });
+    progress.end();
+    printResult(call, shell, done, `${printable(done.remote)} has commit ${shortCommit(done.commit)}`);
+    return exit.done;
+  } finally {
+    connection.close();
+  }
+};

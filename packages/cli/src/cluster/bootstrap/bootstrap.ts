@@ -1,0 +1,184 @@
+/** `aether cluster bootstrap`: twelve steps, and two more from a backup, each of which finds out what is already there before it acts. */
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
+import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
+import { renderLooseEnds } from "../../base/repository/loose-ends.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { parsePlace, type BackupPlace } from "../../base/repository/place.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { machineFault } from "../../base/terminal/machine-fault.ts";
+import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { refuseHalfRecovered } from "../../base/home/recover-journal.ts";
+import { noteInheritedAgents } from "../node/inherited-agents.ts";
+import { clusterFileHere } from "./init.ts";
+import { withClusterLock } from "../../base/provider/local-cluster.ts";
+import { providerFor } from "../../base/provider/provider-call.ts";
+import { isLocalPlan, planToBootstrap, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
+import { restoreBackup, verifyBackup } from "./from-backup.ts";
+import { createIdentity, refuseImported } from "../provision/identity.ts";
+import { readJournal, type Journal } from "../../base/home/journal.ts";
+import { provisionerFor } from "./provisioner-for.ts";
+import { lookForCluster, preflight } from "../provision/provision.ts";
+import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
+import { verifyReadiness, type ReadyCluster } from "./verify.ts";
+
+const localWaitMs = 60_000;
+/** A machine takes a minute or two until it runs, and as long to install what it needs. */
+const cloudWaitMs = 600_000;
+
+/** Exit code 0 when the cluster is ready, whether it was made now, finished now or found. */
+export const run: Run = async (call, shell) => {
+  if (call.switched("dry-run")) return (await import("./dry-run.ts")).dryRun(call, shell);
+  const from = call.text("from-backup");
+  const asked: Asked = {
+    file: call.text("config") ?? (await clusterFileHere(shell)),
+    from: from === undefined ? null : parsePlace(from),
+    waitMs: call.duration("timeout") ?? null,
+    rollback: call.switched("rollback"),
+    ignored: call.texts("ignore-check"),
+  };
+  const steps = new Steps(shell, asked.from !== null);
+  const onInterrupt = (): void => {
+    steps.interrupted();
+    process.exit(exit.interrupted);
+  };
+  process.once("SIGINT", onInterrupt).once("SIGTERM", onInterrupt);
+  try {
+    const ready = await bootstrapCluster(asked, shell, steps);
+    for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
+    const notBack = asked.from === null ? undefined : steps.journal.fromBackup?.notBack;
+    const text = readyText(ready, asked.from !== null) + renderLooseEnds(notBack ?? []);
+    shell.out(call.output === "json" ? `${JSON.stringify({ ...ready, notBack })}\n` : text);
+    if (asked.from !== null) await noteInheritedAgents(shell, ready.name);
+    return exit.done;
+  } finally {
+    process.off("SIGINT", onInterrupt).off("SIGTERM", onInterrupt);
+  }
+};
+
+/** What a cluster is made of. */
+export interface Asked {
+  /** The path of the cluster's file. */
+  readonly file: string;
+  /** Null for an empty cluster. */
+  readonly from: BackupPlace | null;
+  /** False restores only the rows of the backup's artifacts. */
+  readonly withArtifacts?: boolean;
+  /** The longest wait in one step; null: a minute, and ten in a cloud. */
+  readonly waitMs: number | null;
+  /** Deletes, when it fails, the machines that it made. */
+  readonly rollback: boolean;
+  /** Checks of a cloud whose NO stops nothing, by name. */
+  readonly ignored?: readonly string[];
+}
+
+/** All steps. Throws a Failure that says what exists by then and how to go on; takes no signals. */
+export async function bootstrapCluster(asked: Asked, shell: Shell, steps: Steps): Promise<ReadyCluster> {
+  try {
+    const plan = await steps.run("validate configuration", () => readClusterFile(asked.file, shell));
+    if (asked.rollback && isLocalPlan(plan))
+      throw usage("--rollback is for clouds and hosts", `remove a local cluster: aether cluster destroy ${plan.name}`);
+    const there = await readJournal(clusterFolder(shell.home, plan.name).journal);
+    if (there === null) await refuseImported(shell.home, plan.name);
+    // The members' data stays where it is, whatever the file says by now.
+    const folder = clusterFolder(shell.home, plan.name, (there ?? plan).settings.dataDir);
+    return await withClusterLock(folder, "cluster bootstrap", () => bootstrap(asked, shell, steps, plan, folder));
+  } catch (error) {
+    const failure = error instanceof Failure ? error : machineFault(error);
+    throw failure === null ? error : await steps.explain(failure);
+  }
+}
+
+async function bootstrap(
+  asked: Asked,
+  shell: Shell,
+  steps: Steps,
+  file: ClusterPlan,
+  folder: ClusterFolder,
+): Promise<ReadyCluster> {
+  await refuseHalfRecovered(folder, file.name);
+  const wanted = planToBootstrap(file, await readJournal(folder.journal));
+  await steps.open(wanted, folder);
+  const plan = planInForce(wanted, steps.journal);
+  const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
+  const cloud = await steps.run("preflight", () => judge(asked, shell, steps, plan, folder));
+  const provisioner = await provisionerFor(plan);
+  const waitMs = asked.waitMs ?? (isLocalPlan(plan) ? localWaitMs : cloudWaitMs);
+  const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, provisioner, secret, waitMs };
+  try {
+    const ready = await build(b, asked);
+    return plan === wanted ? ready : { ...ready, ...(await differencesFound(ready, file, b)) };
+  } catch (error) {
+    if (asked.rollback) await provisioner.rollBack(b);
+    throw error;
+  }
+}
+
+/** A cluster that is ready is looked at as it is. What its file says otherwise by now is another command's. */
+const planInForce = (file: ClusterPlan, { state, settings, configuration, cloud, hosts }: Journal): ClusterPlan =>
+  state === "ready" ? { ...file, settings, configuration, cloud: cloud ?? null, hosts } : file;
+
+/** The keys of the file that the cluster has another value of, which the operator is told. */
+async function differencesFound(
+  ready: ReadyCluster,
+  file: ClusterPlan,
+  { steps, shell }: Bootstrap,
+): Promise<Pick<ReadyCluster, "differs">> {
+  const { differencesOf, remedyFor } = await import("../apply/differences-of.ts");
+  const differs = (await differencesOf(file, steps.journal, shell)).map(({ key }) => key);
+  if (differs.length === 0) return {};
+  const words = `${ready.name} runs with other values than ${file.file} has of ${differs.join(", ")}, and keeps them`;
+  steps.warn(`${words}; ${remedyFor(differs, file)}`);
+  return { differs };
+}
+
+/** This computer, or the hosts or the cloud that the plan names. */
+async function judge(
+  { ignored = [] }: Asked,
+  shell: Shell,
+  steps: Steps,
+  plan: ClusterPlan,
+  folder: ClusterFolder,
+): Promise<Did<CloudProvider>> {
+  const { cloud: settings, hosts } = plan;
+  if (hosts !== undefined)
+    return (await import("../hosts/hosts-provisioner.ts")).preflightHosts({ plan, steps, folder, shell }, hosts, ignored);
+  if (settings === null) return preflight(plan, await providerFor(plan, folder, shell));
+  const { preflightCloud } = await import("../cloud/cloud-preflight.ts");
+  return preflightCloud({ plan, settings, journal: steps.journal, shell, ignored, warn: (text) => steps.warn(text) });
+}
+
+async function build(b: Bootstrap, { from, withArtifacts }: Asked): Promise<ReadyCluster> {
+  const { steps, provisioner } = b;
+  await steps.run("look for an existing cluster", () => lookForCluster(b, from));
+  const backup = from === null ? null : await steps.run("verify the backup", () => verifyBackup(b, from, withArtifacts));
+  const decided = await steps.run("create identity", () => createIdentity(b, b.secret));
+  await steps.run("provision instances", () => provisioner.provision(b, decided));
+  const identity = await steps.run("start nodes", () => provisioner.start(b, decided));
+  const peers = await steps.run("discover peers", () => discoverPeers(b, identity));
+  try {
+    await steps.run("form consensus", () => formConsensus(b, identity, peers));
+    await steps.run("elect a leader and reach quorum", () => awaitLeader(b, peers));
+    await steps.run("initialise the store", () => initialiseStore(b, identity, peers));
+    if (backup !== null) await steps.run("restore the backup", () => restoreBackup(b, peers, backup));
+    if (backup !== null) b.shell.err(await askForUnreadable(peers.api));
+    return await steps.run("verify readiness", () => verifyReadiness(b, identity, peers));
+  } finally {
+    peers.close();
+  }
+}
+
+const readyText = (ready: ReadyCluster, isRestored: boolean): string =>
+  `cluster ${ready.name} is ready: ${counted(ready.members.length, "member")}, leader ${ready.leader}\n` +
+  (ready.entrances === undefined ? "" : `entrances: ${ready.entrances.join(" ")}\n`) +
+  `${nextText(isRestored ? undefined : ready.runsWorkloads)}\n`;
+
+/** A cluster that was found or restored may have agents and applications already. */
+function nextText(runsWorkloads: boolean | undefined): string {
+  if (runsWorkloads === undefined) return "next: aether cluster status · aether app list · aether dashboard";
+  return runsWorkloads
+    ? "next: aether init · aether deploy · aether dashboard"
+    : "its members run no workloads; next: aether cluster scale --agents 1 · aether cluster status";
+}

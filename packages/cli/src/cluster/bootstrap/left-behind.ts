@@ -1,0 +1,138 @@
+/** What the cluster of a backup had and a new one lacks, each with the command that brings it back. */
+import type { Profile } from "@aether/core/internal/kernel/labels";
+import type { Desired } from "@aether/core/internal/cluster/agent/events";
+import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
+import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { isMachineDrain, isRebootDrain } from "@aether/core/internal/cluster/member/borrowed-drain";
+import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { writerOf, type VolumeRow } from "@aether/core/internal/storage/volume/state";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { timeFlags } from "../../delivery/ingress/entrance-settings.ts";
+import { counted } from "../../base/terminal/counted.ts";
+
+type Test = (id: string) => boolean;
+/** Null: the thing is back. `isGone`: whether a node's agent ended with the old cluster. `hasRepository` is of a workload. */
+type Describe = (id: string, wanted: never, isGone: Test, hasRepository: Test) => LooseEnd | null;
+type Workload = { readonly spec: { readonly backup?: { readonly repository?: unknown } }; readonly state: string };
+
+/** By noun, in the order in which to type the commands. */
+const descriptions: Readonly<Record<string, Describe>> = {
+  agent: (id, { duty, reason, revoked, profile }: Desired, isGone) => {
+    if (duty === "gone" || revoked) return null;
+    const flags = isGone(id) ? profileFlags(profile) : [];
+    if (flags.length > 0) return { what: `the labels of ${id}`, command: line("node label", id, ...flags) };
+    const isLeftDrained = !isGone(id) && duty === "drained" && (isRebootDrain(reason) || isMachineDrain(reason));
+    return isLeftDrained
+      ? { what: `${id} stays drained, for ${reason} does not go on`, command: line("node undrain", id) }
+      : null;
+  },
+  entrance: (id, { settings, closing }: { settings: EntranceSettings; closing: boolean }, isGone) =>
+    closing || !isGone(id)
+      ? null
+      : {
+          what: `the entrance on ${id}${isMemberName(id) ? ", with its settings" : ""}`,
+          command: line("ingress open", id, ...entranceFlags(settings)),
+        },
+  volume: (id, row: VolumeRow, isGone, hasRepository) => {
+    if (!row.used || !isGone(row.node) || isShared(row.driver)) return null;
+    const what = `the data of volume ${id}, which was on ${row.node}`;
+    return hasRepository(writerOf({ id, row }))
+      ? { what, command: line("volume restore", id) }
+      : {
+          what: `${what}; its workload names no repository, so it waits until you give the data up`,
+          command: line("volume remove", id),
+        };
+  },
+  workload: (id, { state }: Workload, _isGone, hasRepository) =>
+    !hasRepository(id) || state === "removed"
+      ? null
+      : { what: `the list of backups of each volume of ${id}`, command: "aether volume backup list VOLUME --refresh" },
+  receiver: (id) => ({ what: `receiver ${id} is paused`, command: line("alert receiver resume", id) }),
+  feed: (id) => ({
+    what: `feed ${id}; its settings are in feeds/ of the backup`,
+    command: `${line("service feed set", id)} --help`,
+  }),
+  chassis: (id) => ({
+    what: `chassis ${id}; its settings are in chassis/ of the backup`,
+    command: `${line("chassis set", id)} --help`,
+  }),
+  "metrics-export": () => ({ what: "the export of metrics", command: "aether otlp set URL" }),
+};
+
+/** No backup holds these, so it cannot say whether there were any. */
+const neverBackedUp: readonly LooseEnd[] = [
+  { what: "all people but you", command: "aether operator add NAME" },
+  { what: "the login provider, if there was one", command: "aether oidc set --help" },
+  { what: "join tokens, if there were any", command: "aether agent token create" },
+];
+
+/** Call it after the restore, which has checked the things' shapes. `agents`: how many the new cluster's file starts. */
+export function leftBehind(things: readonly WantedThing[], agents = 0): readonly LooseEnd[] {
+  const byNoun = Map.groupBy(things, ({ noun }) => noun);
+  const all = byNoun.get("agent") ?? [];
+  const followers = new Set(all.filter(({ id, wanted }) => !isBoundAgent(id, wanted)).map(({ id }) => id));
+  const made = all.filter(
+    ({ id, wanted }) => !followers.has(id) && !isMemberName(id) && (wanted as Desired).duty !== "gone",
+  ).length;
+  const scale = {
+    what: `${counted(made, "agent")} that the provider had made`,
+    command: `aether cluster scale --agents ${made}`,
+  };
+  const backedUp = new Set(
+    byNoun.get("workload")?.flatMap(({ id, wanted }) => ((wanted as Workload).spec.backup?.repository === undefined ? [] : id)),
+  );
+  const tests = [(node: string) => !followers.has(node), (workload: string) => backedUp.has(workload)] as const;
+  return [
+    ...(made > agents ? [scale] : []),
+    ...Object.entries(descriptions).flatMap(([noun, describe]) =>
+      (byNoun.get(noun) ?? []).flatMap(({ id, wanted }) => describe(id, wanted as never, ...tests) ?? []),
+    ),
+    ...neverBackedUp,
+  ];
+}
+
+const line = (command: string, ...words: readonly string[]): string =>
+  ["aether", command, ...words.map((word) => (/^[\w.:/=@-]+$/.test(word) ? word : quoted(word)))].join(" ");
+
+/** `--flag value` for each that has a value. */
+const flagsOf = (values: Readonly<Record<string, string | number | false | undefined | readonly string[]>>): readonly string[] =>
+  Object.entries(values).flatMap(([flag, value]) =>
+    value === undefined || value === false ? [] : [value].flat().flatMap((one) => [`--${flag}`, String(one)]),
+  );
+
+const withUnit = (amount: number | undefined, unit: string): string | undefined =>
+  amount === undefined ? undefined : `${amount}${unit}`;
+
+const profileFlags = ({ labels, limits, pool, class: kind }: Profile): readonly string[] => [
+  ...Object.entries(labels).map(([key, value]) => `${key}=${value}`),
+  ...flagsOf({
+    class: kind !== "default" && kind,
+    pool: pool !== "default" && pool,
+    "max-cpu": withUnit(limits.cpuMillis, "m"),
+    "max-memory": withUnit(limits.memoryBytes, "B"),
+    "max-disk": withUnit(limits.diskBytes, "B"),
+  }),
+];
+
+function entranceFlags(settings: EntranceSettings): readonly string[] {
+  const { virtual, trustedProxies, limits = {} } = settings;
+  const unusual = (key: "address" | "httpPort" | "httpsPort" | "proxy") =>
+    settings[key] !== defaultSettings[key] && settings[key];
+  return flagsOf({
+    address: unusual("address"),
+    "http-port": unusual("httpPort"),
+    "https-port": unusual("httpsPort"),
+    proxy: unusual("proxy"),
+    "virtual-address": virtual?.address,
+    interface: virtual?.interface,
+    "router-id": virtual?.routerId,
+    "load-balancer": settings.loadBalancers,
+    "trusted-proxy": trustedProxies?.length === 0 ? "none" : trustedProxies,
+    "proxy-protocol": settings.proxyProtocol && "on",
+    "max-header-size": withUnit(limits.headerBytes, "B"),
+    ...Object.fromEntries(Object.entries(timeFlags).map(([flag, key]) => [flag, withUnit(limits[key], "ms")])),
+  });
+}

@@ -1,0 +1,84 @@
+/** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
+import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
+import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
+import type { ClusterAnswer } from "../../base/context/api.ts";
+import { connectContext } from "../../base/context/connection.ts";
+import { dialOf, type JournalNode } from "../../base/home/journal.ts";
+import { absentAgents, untilNone, type AgentWork } from "../provision/agents.ts";
+import { isLocalPlan } from "../provision/cluster-plan.ts";
+import type { Identity } from "../provision/identity.ts";
+import { openLocalEntrances } from "../provision/member-entrances.ts";
+import type { Bootstrap } from "../provision/steps.ts";
+import { readEntrances } from "../../delivery/ingress/entrances.ts";
+import { printable } from "../../base/terminal/printable.ts";
+
+interface Roles {
+  readonly runsWorkloads?: boolean;
+  readonly entrances?: readonly string[];
+}
+
+/** An entrance that does not serve, or that a firewall hides, is a warning: the cluster is made, and another command mends that. */
+export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identity): Promise<Roles> {
+  const { agents, entrances } = memberRolesIn(b.plan.configuration);
+  // What an operator has drained or closed in a finished cluster is not waited for.
+  if (b.steps.journal.state === "ready") return {};
+  if (!agents) return { runsWorkloads: false };
+  const connection = await connectContext(context);
+  try {
+    const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };
+    const { featureLevel } = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+    if (featureLevel < memberRolesLevel) {
+      b.steps.warn("the members run no workloads: for that, bundle_url or the image must be of 0.6.0 or later");
+      return { runsWorkloads: false };
+    }
+    const names = nodes.map(({ name }) => name);
+    const hint = "an agent's log is on its machine: sudo journalctl -u aetherd-agent; then run this again";
+    await untilNone(w, "the members' agents are on duty", hint, () => absentAgents(w, names));
+    warnOfIdentity(b);
+    if (!entrances) return { runsWorkloads: true };
+    if (isLocalPlan(b.plan)) await openLocalEntrances(w, names);
+    const started = await awaitEntrances(w, names);
+    const urls = (await Promise.all(nodes.map((node) => reach(b, node, started.get(node.name))))).flat();
+    return { runsWorkloads: true, ...(urls.length > 0 && { entrances: urls }) };
+  } finally {
+    connection.close();
+  }
+}
+
+function warnOfIdentity({ plan: { cloud }, steps }: Bootstrap): void {
+  if (cloud === null || machineOf(cloud, { zone: zonesOf(cloud)[0] ?? "", size: cloud.instanceType }).identity === undefined)
+    return;
+  steps.warn(
+    `a workload that runs as root on a member can use the machine's identity at ${cloud.provider}; for code that you do not trust, apply ` +
+      "[members] agents = false, then: aether cluster scale --agents 1",
+  );
+}
+
+async function awaitEntrances(w: AgentWork, names: readonly string[]): Promise<ReadonlyMap<string, EntranceShown>> {
+  let found = new Map<string, EntranceShown>();
+  await untilNone(w, "the entrances have started", "see: aether ingress list; then run this again", async () => {
+    found = new Map((await readEntrances(w.connection.api)).entrances.map((one) => [one.node, one]));
+    return names.filter((name) => !["serving", "failed"].includes(found.get(name)?.state ?? ""));
+  });
+  return found;
+}
+
+/** Its URL for this computer, which in a cloud has the public address; none, with a warning, when it is not reached. */
+async function reach(b: Bootstrap, node: JournalNode, entrance: EntranceShown | undefined): Promise<readonly string[]> {
+  if (entrance?.state !== "serving") {
+    const remedy = `choose other ports: aether ingress open ${node.name} --http-port N --https-port N`;
+    b.steps.warn(`the entrance ${node.name} does not serve: ${printable(entrance?.message ?? "")}; ${remedy}`);
+    return [];
+  }
+  const { httpPort: port, httpsPort } = entrance.settings;
+  const address = addressText({ host: isLocalPlan(b.plan) ? entrance.host : (parseAddress(dialOf(node))?.host ?? ""), port });
+  const obstacle = await dialFromHere(address, null);
+  if (obstacle === null) return [`http://${address.replace(/:80$/, "")}`];
+  const remedy = `let ports ${port} and ${httpsPort} in at the firewall, and 20000 to 31999 between the nodes`;
+  b.steps.warn(`the entrance ${node.name} is not reached at ${address} from here (${obstacle}); ${remedy}`);
+  return [];
+}

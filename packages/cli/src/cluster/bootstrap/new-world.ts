@@ -1,0 +1,35 @@
+/** The rows of a cluster that is being made, as far as a backup's things take their place. */
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import type { Stored, World } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
+import type { Api } from "../../base/context/api.ts";
+import { listItems } from "../../base/context/list-items.ts";
+import { settingsRoute } from "../settings/setting.ts";
+
+/**
+ * Nouns whose things belong to the place: which machines there are, who they are and whether they are on duty. Those of a new cluster are
+ * its own, whatever the backup says.
+ */
+export const nounsOfThePlace: readonly string[] = registry.nouns
+  .filter(({ backup }) => backup?.boundToCluster === true)
+  .map(({ name }) => name);
+
+const readers: Readonly<Record<string, (api: Api) => Promise<readonly Stored[]>>> = { setting: readSettings };
+/** Nouns whose rows are read; a new cluster has no things of the others. */
+export const nounsRead: readonly string[] = Object.keys(readers);
+
+/** What is there now, as a quorum confirms it. Nouns of the place are not in it: they are not planned. */
+export async function readWorld(api: Api): Promise<World> {
+  const world = new MemoryWorld(registry.nouns);
+  for (const [noun, read] of Object.entries(readers)) for (const stored of await read(api)) world.put(noun, stored);
+  return world;
+}
+
+async function readSettings(api: Api): Promise<readonly Stored[]> {
+  const rows: Stored[] = [];
+  for await (const { items } of listItems(api, settingsRoute, {})) {
+    for (const { key, value, description, version, index, at } of items)
+      rows.push({ id: key, version, index, at, row: { value, description } });
+  }
+  return rows;
+}

@@ -1,0 +1,123 @@
+/** Step 12: ready means that it was seen to work, on every member. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { MarkClusterReady } from "@aether/core/internal/cluster/cluster/commands";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import type { MemberAnswer, NodesAnswer } from "../../base/context/api.ts";
+import { compareDigests } from "../../base/members/members.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import { submit, type Peers } from "../provision/form.ts";
+import type { Identity } from "../provision/identity.ts";
+import type { Bootstrap, Did } from "../provision/steps.ts";
+import { verifyMemberRoles } from "./member-roles.ts";
+import { reconcileLocalAgents } from "../provision/local-agents.ts";
+
+export interface ReadyCluster {
+  readonly name: string;
+  readonly id: string;
+  readonly state: "ready";
+  readonly leader: string;
+  readonly index: number;
+  readonly members: readonly {
+    readonly id: number;
+    readonly name: string;
+    readonly address: string | null;
+    readonly duty: string;
+  }[];
+  /** Keys of the file that a cluster which was there already has other values of; left out when there are none. */
+  readonly differs?: readonly string[];
+  /** Whether its members do. This and `entrances` are told only by the run that finishes the cluster. */
+  readonly runsWorkloads?: boolean;
+  /** The URLs of the members' entrances that serve; left out when there are none. */
+  readonly entrances?: readonly string[];
+}
+
+interface Agreement {
+  readonly answers: readonly MemberAnswer[];
+  readonly words: string;
+}
+
+/** So long nobody writes while a new cluster is made. */
+const streamMs = 2_000;
+
+/** Every node on duty, every member ready by its own account, all states equal; then the cluster says of itself that it is ready. */
+export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: Peers): Promise<Did<ReadyCluster>> {
+  const found = b.steps.journal.state === "ready";
+  const say = (text: string): void => b.steps.say(text);
+  const wait = { withinMs: b.waitMs, say, hint: "aether cluster status shows which one is not" };
+  if (!found) await waitFor({ ...wait, what: "every node is on duty" }, () => allOnDuty(peers));
+  await waitFor({ ...wait, what: "every member is ready" }, () => allReady(peers));
+  if (!found) {
+    await submit(b, peers.api, MarkClusterReady.of(b.plan.name, {}), `bootstrap/${identity.clusterId}/ready`);
+  }
+  const agents = await reconcileLocalAgents(identity.context, { ...wait, journal: b.steps.journal, folder: b.folder });
+  const roles = await verifyMemberRoles(b, identity);
+  const started = agents.length === 0 ? "" : `, ${counted(agents.length, "agent")} started`;
+  const { answers, words } = await waitFor({ ...wait, what: "all members have the same state" }, equalOrCaughtUp(peers));
+  const leader = answers.find((answer) => answer.leader?.member === answer.member) ?? answers[0];
+  if (leader === undefined) throw new Error("a cluster has members");
+  const { nodes } = await peers.api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+  if (!found) await b.steps.write({ state: "ready" });
+  const members = nodes
+    .filter((node) => !node.left)
+    .map(({ member, name, address, duty }) => ({ id: member, name, address, duty }));
+  const ready = { name: b.plan.name, id: identity.clusterId, state: "ready", index: leader.applied, members } as const;
+  const unusual = members.filter(({ duty }) => duty !== "on-duty").map(({ name, duty }) => `, ${name} is ${dutyWord(duty)}`);
+  return {
+    result: { ...ready, ...roles, leader: leader.leader?.node ?? leader.node },
+    detail: `${found ? "already there: " : ""}${counted(answers.length, "member")}, ${words}${started}${unusual.join("")}`,
+  };
+}
+
+async function allOnDuty(peers: Peers): Promise<{ ready: null } | { waiting: string }> {
+  try {
+    const { nodes } = await peers.api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+    const waiting = nodes.filter((node) => node.duty !== "on-duty").map((node) => `${node.name} is ${dutyWord(node.duty)}`);
+    return waiting.length === 0 && nodes.length > 0 ? { ready: null } : { waiting: waiting.join(", ") };
+  } catch (error) {
+    if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
+    throw error;
+  }
+}
+
+async function allReady(peers: Peers): Promise<{ ready: null } | { waiting: string }> {
+  const verdicts = await Promise.all(
+    peers.all.map(async ({ name, api }) => {
+      try {
+        await api.call("GET", apiPaths.health.ready, { timeoutMs: 2_000 });
+        return null;
+      } catch (error) {
+        if (error instanceof Failure && error.code === exit.notReady) return `${name}: ${error.message}`;
+        throw error;
+      }
+    }),
+  );
+  const waiting = verdicts.filter((verdict) => verdict !== null);
+  return waiting.length === 0 ? { ready: null } : { waiting: waiting.join("; ") };
+}
+
+/**
+ * Ready when all members show the same state at the same index. Under a stream of writes they are hardly ever caught at one
+ * index; then it is enough that each has applied all that was committed when this began, and that none differs.
+ */
+function equalOrCaughtUp(peers: Peers): () => Promise<Probed<Agreement>> {
+  const since = performance.now();
+  let goal: number | null = null;
+  return async () => {
+    const answers = await Promise.all(
+      peers.all.map(({ api }) => api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: 2_000 })),
+    );
+    const { equal, index } = compareDigests(answers);
+    if (equal === false) {
+      const hint = "this must not happen: keep the nodes' folders and report it";
+      throw new Failure(exit.failed, `the members' states differ at index ${index}`, hint);
+    }
+    if (equal === true) return { ready: { answers, words: `states equal at index ${index}` } };
+    goal ??= Math.max(...answers.map(({ commit }) => commit));
+    const reached = goal;
+    const caughtUp = answers.every(({ applied }) => applied >= reached);
+    if (caughtUp && performance.now() - since > streamMs) return { ready: { answers, words: `all beyond index ${reached}` } };
+    return { waiting: "members are at different indexes" };
+  };
+}

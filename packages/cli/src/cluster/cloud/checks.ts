@@ -1,0 +1,190 @@
+/** Whether a cluster could be made in its cloud, by this person, now. Makes nothing. `cloud check` shows it, bootstrap obeys it. */
+import { endpointsFrom } from "@aether/cloud/internal/http/endpoints";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
+import { imageOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { passed, refused, verdictOf, warned } from "@aether/cloud/internal/contract/preflight";
+import type { PreflightCheck, Verdict } from "@aether/cloud/internal/contract/provider";
+import type { CloudName, CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { missingSecrets, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { provider } from "../../base/provider/provider-call.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { plannedMachines } from "./cloud-plan.ts";
+import { cloudProvider, cloudSeams } from "../../base/provider/cloud-provider.ts";
+
+export interface Checked {
+  /** With provider hosts: the one that it is about. */
+  readonly host?: string;
+  readonly check: string;
+  readonly ok: boolean;
+  readonly detail: string;
+  /** What a person can do; "" when all is well. */
+  readonly hint: string;
+  readonly verdict: Verdict;
+}
+
+/** `count`: how many machines are still to be made. */
+export async function checkCloud(
+  plan: ClusterPlan,
+  settings: CloudSettings,
+  shell: Shell,
+  count: number,
+): Promise<readonly Checked[]> {
+  const parts = await Promise.all([
+    checkClock(settings.provider, settings.region, shell),
+    checkAccount(plan.name, settings, shell, count),
+    checkBundle(settings, shell),
+    checkSecrets(plan, shell),
+    checkUserData(plan, settings),
+  ]);
+  return [...parts.flat(), checkLeader(settings)].map((check) => ({
+    ...check,
+    hint: check.hint ?? (check.ok ? "" : hintFor(check.check, settings)),
+    verdict: verdictOf(check),
+  }));
+}
+
+async function checkAccount(
+  name: string,
+  settings: CloudSettings,
+  shell: Shell,
+  count: number,
+): Promise<readonly PreflightCheck[]> {
+  try {
+    return await provider(cloudProvider(name, settings, shell, count).preflight);
+  } catch (error) {
+    if (error instanceof Failure)
+      return [refused("the account", error.message, `docs/providers/${settings.provider}.md has what is needed`)];
+    throw error;
+  }
+}
+
+/** For checks that bring none of their own. */
+function hintFor(check: string, settings: CloudSettings): string {
+  if (/image/.test(check)) return `[cloud] image; now it is ${imageOf(settings)}`;
+  if (/type|size/.test(check)) return "[cloud] instance_type, in the vendor's own words";
+  if (/location|region|zone/.test(check)) return `[cloud] region and zones; now ${zonesOf(settings).join(", ")}`;
+  return `docs/providers/${settings.provider}.md has the permissions`;
+}
+
+const vendors: Readonly<Record<CloudName, { readonly service: string; readonly base: (region: string) => string }>> = {
+  hetzner: { service: "cloud", base: () => "https://api.hetzner.cloud/v1" },
+  aws: { service: "ec2", base: (region) => `https://ec2.${region}.amazonaws.com` },
+  gcp: { service: "compute", base: () => "https://compute.googleapis.com" },
+  azure: { service: "management", base: () => "https://management.azure.com" },
+};
+
+/** More than this, and signatures and certificates begin to be refused. */
+const skewMsMax = 60_000;
+const askMs = 15_000;
+
+/** Any answer has a Date; none needs credentials. */
+async function checkClock(name: CloudName, region: string, shell: Shell): Promise<PreflightCheck> {
+  const check = "the vendor answers, and the clocks agree";
+  const { service, base } = vendors[name];
+  try {
+    const url = endpointsFrom(name, shell.env, () => base(region)).base(service);
+    if (!url.pathname.endsWith("/")) url.pathname += "/";
+    const { transport } = cloudSeams(shell);
+    const before = Date.now();
+    const outcome = await transport.send({ method: "GET", url, headers: {}, body: null }, AbortSignal.timeout(askMs));
+    if (outcome.kind === "unanswered")
+      return refused(check, `${url.host}: ${outcome.message}`, "is there a way to it from here?");
+    const date = outcome.kind === "answered" ? Date.parse(outcome.response.headers["date"] ?? "") : Number.NaN;
+    if (Number.isNaN(date)) return passed(check, `${url.host} answers and tells no time`);
+    // A Date has whole seconds.
+    const skewMs = date + 500 - (before + Date.now()) / 2;
+    const words = `${url.host} is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs < 0 ? "behind" : "ahead"}`;
+    return Math.abs(skewMs) > skewMsMax
+      ? refused(check, words, "set this computer's clock: signatures are refused")
+      : passed(check, words);
+  } catch (error) {
+    if (error instanceof CloudFailure) return refused(check, error.error.message, "correct that variable");
+    // Slow is not wrong; whether the account can be asked at all says its own check.
+    if (error instanceof DOMException) return warned(check, `no answer in ${askMs / 1000} s`, "is there a way to it from here?");
+    throw error;
+  }
+}
+
+const bundleHint = "[cloud] bundle_url or AETHER_BUNDLE_URL: `aether cloud bundle FILE` makes one";
+
+/** Its first byte is asked for; the machines compare its digest. */
+async function checkBundle({ bundleUrl, image }: CloudSettings, shell: Shell): Promise<PreflightCheck> {
+  const check = "the bundle";
+  if (bundleUrl === null)
+    return image === null
+      ? refused(check, "neither a bundle nor an image that has it", bundleHint)
+      : passed(check, `in the image ${image}`);
+  if (!URL.canParse(bundleUrl)) return refused(check, `${bundleUrl.replace(/#.*/, "")} is no address`, bundleHint);
+  const url = new URL(bundleUrl);
+  url.hash = "";
+  try {
+    const { transport } = cloudSeams(shell);
+    const request = { method: "GET", url, headers: { range: "bytes=0-0" }, body: null } as const;
+    const outcome = await transport.send(request, AbortSignal.timeout(askMs));
+    if (outcome.kind === "unanswered") return refused(check, `${url.host}: ${outcome.message}`, "machines must reach it too");
+    if (outcome.kind !== "answered") return passed(check, `${url.host} has it; the machines compare its digest`);
+    const { status, body } = outcome.response;
+    // An empty file has no first byte: 416, or 200 with nothing.
+    if (status === 416 || (status < 300 && body.length === 0))
+      return refused(check, `${url.href} is empty`, "put the file there that `aether cloud bundle` made");
+    if (status < 400) return passed(check, `${url.host} has it; the machines compare its digest`);
+    return refused(check, `${url.host} answers ${status}`, "put it there, readable without a login");
+  } catch (error) {
+    // It may stand where only machines get to.
+    if (error instanceof DOMException) return warned(check, `no answer in ${askMs / 1000} s`, "machines must reach it");
+    throw error;
+  }
+}
+
+export async function checkSecrets(plan: ClusterPlan, shell: Shell): Promise<PreflightCheck> {
+  const check = "the secrets";
+  try {
+    const missing = await missingSecrets(plan, clusterFolder(shell.home, plan.name), shell);
+    if (missing.length === 0) return passed(check, "all that the file names are there");
+    return refused(check, missing.map(({ message }) => message).join("; "), missing[0]?.expected ?? "");
+  } catch (error) {
+    if (error instanceof Failure) return refused(check, error.message, error.hint);
+    throw error;
+  }
+}
+
+const userDataBytesMax: Readonly<Record<CloudName, number>> = { hetzner: 32_768, aws: 16_384, gcp: 262_144, azure: 65_535 };
+
+async function checkUserData(plan: ClusterPlan, settings: CloudSettings): Promise<PreflightCheck> {
+  const check = "the user data fits";
+  const machines = await plannedMachines(plan, settings, null);
+  const bytes = Math.max(...machines.map(({ userDataBytes }) => userDataBytes));
+  const max = userDataBytesMax[settings.provider];
+  const words = `${bytes} of ${max} bytes`;
+  return bytes > max ? refused(check, words, "a shorter bundle_url") : passed(check, words);
+}
+
+const identityKeys: Readonly<Record<CloudName, string>> = {
+  hetzner: "",
+  aws: "[aws] instance_profile",
+  gcp: "[gcp] service_account",
+  azure: "[azure] identity",
+};
+
+/** Scaling and healing are the leader's, who must be somebody to the vendor. */
+function checkLeader(settings: CloudSettings): PreflightCheck {
+  const check = "nodes can make nodes";
+  if (settings.provider === "aws" && settings.aws.profile !== undefined && settings.nodeCredentials === "forward")
+    return warned(
+      check,
+      "those of a profile are not forwarded: neither scale nor heal will make machines",
+      "[aws] instance_profile, or exported keys and no [aws] profile",
+    );
+  if (settings.nodeCredentials === "forward")
+    return passed(check, "with the credentials of whoever bootstraps, which lie on every node");
+  const { aws, gcp, azure, provider: name } = settings;
+  const identity = { hetzner: undefined, aws: aws.instance_profile, gcp: gcp.service_account, azure: azure.identity }[name];
+  if (identity !== undefined) return passed(check, `as ${identity}`);
+  return warned(
+    check,
+    "they have no identity: neither scale nor heal will make machines",
+    `${identityKeys[name]}, or node_credentials = "forward"`,
+  );
+}

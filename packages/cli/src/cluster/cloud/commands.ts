@@ -1,0 +1,82 @@
+import type { CommandSpec } from "../../base/terminal/command.ts";
+
+export const cloudCommands: readonly CommandSpec[] = [
+  {
+    path: ["cloud", "check"],
+    summary: "Check that the cluster of a file can be created",
+    about:
+      "Checks credentials, permissions, image, sizes, zones, bundle and clock skew.\n" +
+      "For provider hosts it checks every machine and the port between every pair.\n" +
+      "Creates nothing. Exits with 1 if a check fails.",
+    examples: [
+      { line: "aether cloud check cluster.toml", about: "a table, with a hint for each thing that is wrong" },
+      { line: "aether cloud check cluster.toml -o json", about: "for programs" },
+    ],
+    args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
+    flags: [{ name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" }],
+    outputs: ["table", "json"],
+    load: () => import("./check.ts"),
+  },
+  {
+    path: ["cloud", "orphans"],
+    summary: "Show instances that carry Aether's labels and belong to no cluster known here",
+    about:
+      "A cluster is known if this computer has its journal or context. Other clusters\n" +
+      "in the account may belong to other people: check before you delete. --delete\n" +
+      "asks for each cluster's name: even with --yes if its members answer, or if\nmachines of its agents run.",
+    examples: [
+      { line: "aether cloud orphans cluster.toml", about: "in the account and region of that file" },
+      { line: "aether cloud orphans cluster.toml --delete", about: "… and delete them, cluster by cluster" },
+    ],
+    args: [
+      {
+        name: "file",
+        flag: "config",
+        about: "selects the account and region; by default those of all clusters known here",
+        optional: true,
+        completion: "file",
+      },
+    ],
+    flags: [
+      {
+        name: "config",
+        kind: "text",
+        placeholder: "FILE",
+        about: "selects the account and region; by default those of all clusters known here",
+        completion: "file",
+      },
+      { name: "delete", kind: "switch", about: "delete what is found" },
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+    ],
+    outputs: ["table", "json"],
+    load: () => import("./orphans.ts"),
+  },
+  {
+    path: ["cloud", "bundle"],
+    summary: "Build the archive that new machines install Aether from",
+    about:
+      "Packs Node, aetherd and its native modules for this computer's platform into a\n" +
+      "reproducible .tar.gz of about 45 MiB. Put it where new machines can download it\n" +
+      "over https, and add the printed line to cluster.toml.",
+    examples: [
+      { line: "aether cloud bundle aether.tar.gz", about: "prints size, digest and the line bundle_url = … for [cloud]" },
+    ],
+    args: [{ name: "file", about: "the file to write; replaced if it exists", completion: "file" }],
+    flags: [],
+    outputs: ["table", "json"],
+    load: () => import("../../base/bundle/bundle.ts"),
+  },
+  {
+    path: ["node", "retry"],
+    summary: "Retry creating a node's machine in a cloud",
+    about:
+      "The leader stops trying when the vendor refuses a machine (a quota, an invalid\n" +
+      "request), or after three failed attempts. `aether cluster status` shows the\n" +
+      "reason.",
+    examples: [{ line: "aether node retry n4", about: "after the quota was raised" }],
+    args: [{ name: "node", about: "the node's name, n2", completion: "node" }],
+    flags: [],
+    outputs: ["table", "json"],
+    load: () => import("../node/retry.ts"),
+  },
+];

@@ -1,0 +1,178 @@
+/** `aether cloud orphans`: instances with Aether's labels that no cluster known here claims. They cost money, and nobody looks after them. */
+import { agentRole, carries, labelKeys } from "@aether/cloud/internal/contract/labels";
+import { reachableAt } from "@aether/cloud/internal/contract/machine";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
+import { someNames } from "../provision/agents.ts";
+import { readClusterFile } from "../provision/cluster-plan.ts";
+import { provider } from "../../base/provider/provider-call.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
+import { cloudProvider } from "../../base/provider/cloud-provider.ts";
+import { knownClusters, type KnownClusters } from "./known-clusters.ts";
+import { costText, estimatesOf } from "./prices.ts";
+import { sideBySide } from "../../base/provider/side-by-side.ts";
+
+export interface Orphan {
+  readonly provider: string;
+  readonly cluster: string;
+  readonly clusterId: string;
+  readonly node: string;
+  readonly id: string;
+  readonly state: string;
+  readonly zone: string;
+  readonly size: string;
+  readonly createdAt: number;
+  /** Of one such machine, with its date and source; "unknown" where no list has it. */
+  readonly cost: string;
+  /** Why nobody claims it. */
+  readonly why: string;
+}
+
+interface Found extends Orphan {
+  readonly settings: CloudSettings;
+  readonly instance: Instance;
+}
+
+export const run: Run = async (call, shell) => {
+  const file = call.text("config");
+  const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
+  const known = await knownClusters(shell);
+  const places = plan === null ? known.places : plan.cloud === null ? [] : [plan.cloud];
+  if (places.length === 0) {
+    const hint = "aether cloud orphans FILE says where to look: any cluster file with that provider and region";
+    throw new Failure(exit.notFound, "no cluster in a cloud is known here", hint);
+  }
+  const found: Found[] = [];
+  for (const settings of places) found.push(...(await orphansAt(settings, known, shell)));
+  const shown = found.map(({ settings: _where, instance: _what, ...orphan }) => orphan);
+  if (!call.switched("delete")) {
+    if (call.output === "json") shell.out(`${JSON.stringify({ orphans: shown })}\n`);
+    else
+      shell.out(
+        shown.length === 0 ? "no orphans\n" : renderTable(columns(Date.now()), shown, call.output === "wide", shell.columns),
+      );
+    return exit.done;
+  }
+  const deleted = await deleteOrphans(found, shell, call.switched("yes"));
+  printResult(call, shell, { orphans: shown, deleted }, deleted.length === 0 ? "no orphans" : `deleted ${deleted.join(", ")}`);
+  return exit.done;
+};
+
+async function orphansAt(settings: CloudSettings, known: KnownClusters, shell: Shell): Promise<readonly Found[]> {
+  // Lists ask for labels alone; the name of a cluster only matters where something is made or deleted.
+  const cloud = cloudProvider("orphans", settings, shell);
+  const instances = await provider(cloud.compute.list({ [labelKeys.managed]: "true" }));
+  const estimate = await estimatesOf(settings.provider, instances.length === 0 ? null : cloud);
+  return instances.flatMap((instance) => {
+    const why = whyOrphan(instance, known);
+    if (why === null) return [];
+    const { labels } = instance;
+    const size = String(instance.facts["size"] ?? "");
+    const { zone = "", publicIps = [] } = instance;
+    return [
+      {
+        provider: settings.provider,
+        cluster: labels[labelKeys.cluster] ?? "",
+        clusterId: labels[labelKeys.clusterId] ?? "",
+        node: labels[labelKeys.node] ?? instance.name,
+        id: instance.id,
+        state: instance.rawState,
+        zone,
+        size,
+        createdAt: instance.createdAt,
+        cost: costText(estimate({ size, zone, publicIp: publicIps.length > 0 }), 1),
+        why,
+        settings,
+        instance,
+      },
+    ];
+  });
+}
+
+const unknownHere = "no cluster of this id is known here";
+
+/** Null when a cluster claims it, or could. */
+export function whyOrphan(instance: Pick<Instance, "id" | "labels">, known: KnownClusters): string | null {
+  const id = instance.labels[labelKeys.clusterId] ?? "";
+  const cluster = known.clusters.get(id);
+  if (cluster === undefined) return unknownHere;
+  if (cluster.claimed === null) return null;
+  if (cluster.claimed.has(instance.id)) return null;
+  const node = instance.labels[labelKeys.node] ?? "";
+  // The leader may have been told of it by the vendor a moment after we were.
+  return cluster.unsettled.has(node) ? null : `its cluster runs, and does not know this instance as ${node}`;
+}
+
+const columns = (now: number): readonly Column<Orphan>[] => [
+  { title: "CLUSTER", cell: ({ cluster }) => cluster },
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "ID", cell: ({ id }) => id, spare: 2 },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "ZONE", cell: ({ zone }) => zone, spare: 3 },
+  { title: "SIZE", cell: ({ size }) => size, spare: 4 },
+  { title: "AGE", cell: ({ createdAt }) => humanDuration(Math.max(0, now - createdAt)), right: true },
+  { title: "COST (ESTIMATE)", cell: ({ cost }) => cost },
+  { title: "WHY", cell: ({ why }) => why, long: "wrap" },
+];
+
+/** A cluster that this computer does not know may be at work for somebody else: those of its nodes that show their certificates. */
+async function whoAnswers(group: readonly Found[]): Promise<readonly string[]> {
+  const looks = group.map(async ({ node, clusterId, why, instance }) => {
+    const place = parseAddress(instance.address);
+    const address = place === null ? null : reachableAt(instance, place.port);
+    if (why !== unknownHere || address === null || carries(instance.labels, agentRole)) return null;
+    return (await lookAtAddress(address, clusterId)).is === "member" ? `${node} (${address})` : null;
+  });
+  return (await Promise.all(looks)).filter((one) => one !== null);
+}
+
+const livingCluster = (whose: string, alive: readonly string[]): Failure =>
+  new Failure(
+    exit.rejected,
+    `${whose} runs: ${alive.join(", ")} answer. It is not deleted as an orphan, and --yes does not change that`,
+    "end it where its journal is, or with its file: aether cluster destroy --config FILE",
+  );
+
+/** Agents listen on no port, and follow a recovered cluster under their old labels. Only a stopped machine proves that its agent has ended. */
+const mayBeOnDuty = ({ why, instance: { labels, state } }: Found): boolean =>
+  why === unknownHere && carries(labels, agentRole) && state !== "stopped" && state !== "deleting";
+
+const livingAgents = (whose: string, agents: readonly string[]): Failure =>
+  new Failure(
+    exit.rejected,
+    `${whose}: agents may be on duty on ${someNames(agents)}. It is not deleted as an orphan, and --yes does not change that`,
+    "if no cluster needs them, not even a recovered one, run this on a terminal and type the cluster's name",
+  );
+
+/** Asks for each cluster by its name. */
+async function deleteOrphans(found: readonly Found[], shell: Shell, yes: boolean): Promise<readonly string[]> {
+  const deleted: string[] = [];
+  for (const id of new Set(found.map(({ clusterId, provider: name }) => `${name} ${clusterId}`))) {
+    const group = found.filter((one) => `${one.provider} ${one.clusterId}` === id);
+    const [first] = group;
+    if (first === undefined) throw new Error("a group has members");
+    const names = group.map(({ node }) => node).join(", ");
+    const whose = `cluster ${first.cluster}, id ${first.clusterId || "none"}, at ${first.provider}`;
+    const alive = await whoAnswers(group);
+    if (alive.length > 0 && !shell.inIsTerminal) throw livingCluster(whose, alive);
+    const agents = group.filter(mayBeOnDuty).map(({ node }) => node);
+    if (agents.length > 0 && !shell.inIsTerminal) throw livingAgents(whose, agents);
+    const warning =
+      (alive.length === 0 ? "" : `, WHICH RUNS: ${alive.join(", ")} answer`) +
+      (agents.length === 0 ? "" : `; AGENTS MAY BE ON DUTY on ${someNames(agents)}`);
+    const what = `this deletes ${counted(group.length, "instance")} (${names}) of ${whose}${warning}`;
+    await confirmByName(shell, what, first.cluster, yes && alive.length + agents.length === 0);
+    const { compute } = cloudProvider(first.cluster, first.settings, shell);
+    await sideBySide(group, ({ instance }) => provider(compute.delete(instance.id)));
+    deleted.push(...group.map(({ id: instance }) => instance));
+  }
+  return deleted;
+}

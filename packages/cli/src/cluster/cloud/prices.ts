@@ -1,0 +1,117 @@
+/**
+ * What machines cost, for an estimate: the vendor's own prices where its API tells them, else list prices of common sizes, as the vendors'
+ * public price pages showed them in early 2025. Prices differ by region and leave out disks, traffic, taxes and discounts. What is on neither
+ * is unknown.
+ */
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
+import type { CloudName } from "@aether/core/internal/config/cloud-settings";
+import { attempt } from "../../base/provider/provider-call.ts";
+
+interface PriceList {
+  readonly currency: "EUR" | "USD";
+  /** Where they hold; other regions are mostly dearer, by up to a third. */
+  readonly region: string;
+  readonly source: string;
+  /** Of a public IPv4 address, an hour. */
+  readonly address: number;
+  /** An hour, by size in lower case. */
+  readonly hourly: Readonly<Record<string, number>>;
+}
+
+/** When the lists below were true, as far as known. */
+export const pricesAsOf = "early 2025";
+
+const lists: Readonly<Record<Exclude<CloudName, "hetzner">, PriceList>> = {
+  aws: {
+    currency: "USD",
+    region: "us-east-1",
+    source: "aws.amazon.com/ec2/pricing/on-demand",
+    address: 0.005,
+    hourly: {
+      "t3.small": 0.0208,
+      "t3.medium": 0.0416,
+      "t3.large": 0.0832,
+      "t4g.small": 0.0168,
+      "t4g.medium": 0.0336,
+      "m5.large": 0.096,
+      "m6i.large": 0.096,
+      "m6a.large": 0.0864,
+      "m7g.large": 0.0816,
+      "m7i.large": 0.1008,
+    },
+  },
+  gcp: {
+    currency: "USD",
+    region: "us-central1",
+    source: "cloud.google.com/compute/vm-instance-pricing",
+    address: 0.005,
+    hourly: {
+      "e2-small": 0.01675,
+      "e2-medium": 0.0335,
+      "e2-standard-2": 0.067,
+      "e2-standard-4": 0.134,
+      "n2-standard-2": 0.0971,
+    },
+  },
+  azure: {
+    currency: "USD",
+    region: "eastus",
+    source: "azure.microsoft.com/pricing/details/virtual-machines",
+    address: 0.005,
+    hourly: {
+      standard_b2s: 0.0416,
+      standard_b2ms: 0.0832,
+      standard_b2s_v2: 0.0832,
+      standard_d2s_v3: 0.096,
+      standard_d2s_v5: 0.096,
+      standard_d4s_v5: 0.192,
+    },
+  },
+};
+
+export interface Estimate {
+  readonly currency: "EUR" | "USD";
+  /** Of one machine and its public address; null: not in the list. */
+  readonly hourly: number | null;
+  /** What it rests on, in words. */
+  readonly basis: string;
+}
+
+/** Where and how large a machine is. */
+export interface Priced {
+  readonly size: string;
+  readonly zone: string;
+  readonly publicIp: boolean;
+}
+
+/** What one machine of a size costs an hour there. Without credentials, or where the vendor does not tell, the list answers. */
+export async function estimatesOf(provider: CloudName, cloud: CloudProvider | null): Promise<(machine: Priced) => Estimate> {
+  const asked = cloud?.prices === undefined ? null : await attempt(cloud.prices);
+  if (asked === null || !("done" in asked)) return ({ size, publicIp }) => estimateFor(provider, size, publicIp);
+  const { currency, hourly } = asked.done;
+  return ({ size, zone }) => {
+    const price = hourly(size, zone);
+    const basis = `the vendor's price in ${zone} now; without public addresses, traffic and taxes`;
+    return { currency, hourly: price, basis: price === null ? `${size} is not sold in ${zone}` : basis };
+  };
+}
+
+/** As far as the list tells. */
+export function estimateFor(provider: CloudName, size: string, publicIp: boolean): Estimate {
+  if (provider === "hetzner")
+    return { currency: "EUR", hourly: null, basis: "the vendor tells its prices to whoever has a token: HCLOUD_TOKEN" };
+  const { currency, region, source, address, hourly } = lists[provider];
+  const price = hourly[size.toLowerCase()];
+  const basis = `list price in ${region} of ${pricesAsOf} (${source}); without disks, traffic and taxes`;
+  if (price === undefined) return { currency, hourly: null, basis: `the price of ${size} is unknown` };
+  return { currency, hourly: Math.round((price + (publicIp ? address : 0)) * 1e5) / 1e5, basis };
+}
+
+const hoursOfMonth = 730;
+
+/** "some 0.21 USD an hour, 153 USD a month", or that it is unknown. */
+export function costText({ currency, hourly }: Pick<Estimate, "currency" | "hourly">, machines: number): string {
+  if (hourly === null) return "unknown";
+  const all = hourly * machines;
+  return `some ${all.toFixed(all < 1 ? 3 : 2)} ${currency} an hour, ${(all * hoursOfMonth).toFixed(0)} ${currency} a month`;
+}

@@ -1,0 +1,281 @@
+/** `aether cluster …`, as data. */
+import { providers } from "@aether/core/internal/kernel/grammar";
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, ignoreCheck, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+
+export const clusterCommands: readonly CommandSpec[] = [
+  {
+    path: ["cluster", "init"],
+    summary: "Write a commented cluster file",
+    about: "The file explains every key of the provider; optional keys are commented out. An\nexisting file is never changed.",
+    examples: [
+      { line: "aether cluster init", about: "cluster.toml here, for processes on this computer" },
+      { line: "aether cluster init production.toml --provider hetzner", about: "for machines in a cloud" },
+      { line: "aether cluster init --host alpha --host beta --host gamma", about: "for your own" },
+    ],
+    args: [{ name: "file", about: "the file to write (cluster.toml)", optional: true, completion: "file" }],
+    flags: [
+      { name: "provider", kind: "text", placeholder: "NAME", about: "where the cluster runs (local)", completion: providers },
+      {
+        name: "host",
+        kind: "text",
+        placeholder: "HOST",
+        many: true,
+        about: "[USER@]ADDRESS of a machine of your own; repeat for each",
+      },
+      {
+        name: "name",
+        kind: "text",
+        placeholder: "NAME",
+        about: "the cluster's name; by default the file's name, or dev or production",
+      },
+    ],
+    outputs: tableAndJson,
+    load: () => import("../bootstrap/init.ts"),
+  },
+  {
+    path: ["cluster", "bootstrap"],
+    summary: "Create a cluster from a cluster file",
+    about:
+      "If interrupted, run it again: it resumes and creates nothing twice. On a\n" +
+      "finished cluster it only verifies. With --from-backup the new cluster gets the\n" +
+      "state of that commit and its own identity, and refuses nodes of the old cluster.\n" +
+      "The repository is only read. For https, set AETHER_BACKUP_TOKEN and, if needed,\n" +
+      "AETHER_BACKUP_USER and AETHER_BACKUP_CA (a file with a private CA's\n" +
+      "certificate).",
+    examples: [
+      { line: "aether cluster bootstrap", about: "three members on this computer, or what cluster.toml here says" },
+      { line: "aether cluster bootstrap cluster.toml", about: "create it, or resume" },
+      { line: "aether cluster bootstrap cluster.toml -o json", about: "… and print what was made as JSON" },
+      { line: "aether cluster bootstrap cluster.toml --dry-run", about: "what it would make, and what that costs" },
+      { line: "aether cluster bootstrap cluster.toml --from-backup /mnt/backup.git@4f1c2ab9", about: "with that state" },
+    ],
+    args: [
+      {
+        name: "file",
+        flag: "config",
+        about: "the cluster's file (cluster.toml here; one for this computer is written when there is none)",
+        optional: true,
+        completion: "file",
+      },
+    ],
+    flags: [
+      {
+        name: "config",
+        kind: "text",
+        placeholder: "FILE",
+        about: "the cluster's file (cluster.toml here; one for this computer is written when there is none)",
+        completion: "file",
+      },
+      {
+        name: "from-backup",
+        kind: "text",
+        placeholder: "REPO[@COMMIT]",
+        about: "begin with this backup's state: a path or https URL; by default its newest commit",
+        completion: "file",
+      },
+      { name: "dry-run", kind: "switch", about: "show what would be created and billed; create nothing" },
+      {
+        name: "rollback",
+        kind: "switch",
+        about: "if it fails, delete the cloud machines or the installations on hosts that this run made",
+      },
+      ignoreCheck,
+      timeout("longest wait in one step (60s; 10m in a cloud or on hosts)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("../bootstrap/bootstrap.ts"),
+  },
+  {
+    path: ["cluster", "apply"],
+    summary: "Apply a changed cluster file to the running cluster",
+    about:
+      "Shows each key that differs and whether it changes at once, needs a rolling\n" +
+      "restart, or cannot change. Then it asks. Restarts keep the quorum. If\n" +
+      "interrupted, run it again.",
+    examples: [
+      { line: "aether cluster apply cluster.toml --dry-run", about: "what differs, and nothing else" },
+      { line: "aether cluster apply cluster.toml", about: "asks, then applies it" },
+    ],
+    args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
+    flags: [
+      { name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" },
+      { name: "dry-run", kind: "switch", about: "print what differs; change nothing" },
+      { name: "skip-route-check", kind: "switch", about: "on hosts: do not try changed routes first" },
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      timeout("longest wait for one member (2m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("../apply/apply.ts"),
+  },
+  {
+    path: ["cluster", "status"],
+    summary: "Show the members, the leader and the quorum",
+    about: "Asks each member directly, so it shows members that are down or disagree. Exits\nwith 5 if there is no quorum.",
+    examples: [
+      { line: "aether cluster status", about: "once" },
+      { line: "aether cluster status --watch", about: "refresh continuously" },
+      { line: "aether cluster status -o json", about: "for programs" },
+    ],
+    args: [],
+    flags: [
+      { name: "watch", short: "w", kind: "switch", about: "refresh every --interval, until Ctrl-C" },
+      { name: "interval", kind: "duration", placeholder: "TIME", about: "time between refreshes of --watch (1s)" },
+    ],
+    outputs: allOutputs,
+    load: () => import("./status.ts"),
+  },
+  {
+    path: ["cluster", "drill"],
+    summary: "Tell what would stop if the members were gone",
+    about: "It only reads, and stops nothing.",
+    examples: [
+      { line: "aether cluster drill quorum", about: "singletons and entrances that need a leader" },
+      { line: "aether cluster drill quorum -o json", about: "`stops` is empty when all would go on" },
+    ],
+    args: [{ name: "what", about: "what is lost: quorum", completion: ["quorum"] }],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./drill-quorum.ts"),
+  },
+  {
+    path: ["cluster", "scale"],
+    summary: "Grow or shrink the cluster, one safe step at a time",
+    about:
+      "Shrinking removes drained and lost nodes first, then the highest-numbered, and keeps the\n" +
+      "quorum. --agents counts the agents that the provider makes (a1, a2, …), not\n" +
+      "those of members or boxes that joined by hand. If interrupted, run it again.",
+    examples: [
+      { line: "aether cluster scale --members 5", about: "to five members" },
+      { line: "aether cluster scale --members 3", about: "back to three" },
+      { line: "aether cluster scale --agents 5", about: "five agents beside the members" },
+    ],
+    args: [],
+    flags: [
+      {
+        name: "members",
+        aliases: ["nodes"],
+        kind: "integer",
+        placeholder: "N",
+        about: "how many members: 1 to 7, preferably odd",
+      },
+      { name: "agents", kind: "integer", placeholder: "N", about: "how many agents; 0 removes them" },
+      {
+        name: "host",
+        kind: "text",
+        placeholder: "HOST",
+        many: true,
+        about: "on hosts: use this one next; a name in [[hosts]], or [USER@]ADDRESS",
+      },
+      ignoreCheck,
+      timeout("longest wait for one node (2m; 10m in a cloud or on hosts)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./scale.ts"),
+  },
+  {
+    path: ["cluster", "start"],
+    summary: "Start every member that is not running, and wait until all have caught up",
+    examples: [{ line: "aether cluster start", about: "after a crash, a stop or a reboot" }],
+    args: [],
+    flags: [timeout("how long to wait (until 60s pass without progress)")],
+    outputs: tableAndJson,
+    load: () => import("./start.ts"),
+  },
+  {
+    path: ["cluster", "stop"],
+    summary: "Stop every member gracefully; nothing is lost",
+    examples: [{ line: "aether cluster stop", about: "aether cluster start brings it back" }],
+    args: [],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./stop.ts"),
+  },
+  {
+    path: ["cluster", "recover"],
+    summary: "Rebuild from one member's disk after the quorum is lost for good",
+    about:
+      "Ends the old cluster and starts a one-member cluster with a new id from that\n" +
+      "disk. First shows what is kept and what may be lost. Refuses while a quorum of\n" +
+      "the old members answers. Also refuses while a member cannot be asked, unless\n" +
+      "--lost names it. If interrupted, run it again.",
+    examples: [
+      { line: "aether cluster recover --from-member n2", about: "asks for the cluster's name" },
+      {
+        line: "aether cluster recover --from-member n2 --data-dir /mnt/n2/data",
+        about: "a disk that was brought from elsewhere",
+      },
+    ],
+    args: [],
+    flags: [
+      {
+        name: "from-member",
+        kind: "text",
+        placeholder: "NODE",
+        about: "the member whose disk survived",
+        required: true,
+        completion: "node",
+      },
+      {
+        name: "data-dir",
+        kind: "text",
+        placeholder: "PATH",
+        about: "its data folder, if it has moved",
+        completion: "file",
+      },
+      {
+        name: "lost",
+        kind: "text",
+        placeholder: "NODE",
+        about: "declare an unreachable member permanently lost; repeat for each",
+        many: true,
+      },
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      timeout("how long to wait for the member (60s)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("../recover/recover.ts"),
+  },
+  {
+    path: ["cluster", "destroy"],
+    summary: "Delete a cluster's instances, data, keys and context",
+    about:
+      "In a cloud it needs credentials and the journal or cluster file, but no running\n" +
+      "node. It finds machines by their labels, deletes them, and waits until the\n" +
+      "provider reports none. It refuses if it finds over two machines more than\n" +
+      "expected; see --at-most. A generated cluster secret is kept, since backups need it.",
+    examples: [
+      { line: "aether cluster destroy", about: "asks for the cluster's name" },
+      { line: "aether cluster destroy staging --yes", about: "asks nothing" },
+      { line: "aether cluster destroy --config cluster.toml", about: "in a cloud, also where its journal is lost or damaged" },
+      { line: "aether cluster destroy --dry-run", about: "what it would delete" },
+    ],
+    args: [{ name: "name", about: "the cluster; by default the context's", optional: true, completion: "context" }],
+    flags: [
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      { name: "dry-run", kind: "switch", about: "print what would be deleted; delete nothing" },
+      {
+        name: "config",
+        kind: "text",
+        placeholder: "FILE",
+        about: "the cluster's file, in place of its journal",
+        completion: "file",
+      },
+      {
+        name: "at-most",
+        kind: "integer",
+        placeholder: "N",
+        about: "how many instances to expect (the number of nodes)",
+      },
+      {
+        name: "lost",
+        kind: "text",
+        placeholder: "HOST",
+        many: true,
+        about: "on hosts: go on although this one cannot be reached; repeat for each",
+      },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./destroy.ts"),
+  },
+];

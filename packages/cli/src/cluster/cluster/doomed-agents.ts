@@ -1,0 +1,36 @@
+/** What `aether cluster destroy` learns of the agents, if a member still answers. */
+import type { ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
+import { connectContext } from "../../base/context/connection.ts";
+import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
+import type { Journal } from "../../base/home/journal.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { findMachines, noteReleasedMachines } from "./released-machines.ts";
+
+const askMs = 1_500;
+const advice = "on each box run: aether agent leave --force";
+
+/** Tells of boxes and machines that nothing here can end. Resolves with the number of the provider's agents; 0 if it is not known. */
+export async function countDoomedAgents(shell: Shell, name: string, journal: Journal | null): Promise<number> {
+  try {
+    const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
+    if (context === undefined || context.endpoints.length === 0) return 0;
+    const connection = await connectContext(context);
+    const { agents, joinedByHand, releasedMachines } = await connection.api
+      .call<typeof ManagedAgentsAnswer.Type>("GET", `${apiPaths.managedAgents.list}?consistency=stale`, { timeoutMs: askMs })
+      .finally(() => connection.close());
+    if (joinedByHand > 0) shell.err(`note: ${counted(joinedByHand, "agent")} that joined by hand will keep running; ${advice}\n`);
+    noteReleasedMachines(shell, releasedMachines);
+    return agents.filter((agent) => !isMemberName(agent.name)).length;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    if (error.code === exit.notReady) shell.err(`note: if agents joined by hand, they will keep running; ${advice}\n`);
+    if (journal?.provider === "local" && cloudSettingsOf(journal.configuration) !== null)
+      shell.err(`note: cloud machines from before the recovery are not deleted; see: ${findMachines}\n`);
+    return 0;
+  }
+}

@@ -1,0 +1,46 @@
+/** `aether cluster drill quorum`. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { QuorumDrill } from "@aether/core/internal/fencing/fence/drill";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+
+const columns: readonly Column<QuorumDrill["stops"][number]>[] = [
+  { title: "WOULD STOP", cell: ({ kind, name }) => `${kind} ${name}` },
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "WHY", cell: ({ why }) => why },
+  { title: "TO KEEP IT GOING", cell: ({ next }) => next },
+];
+
+export const run: Run = (call, shell) => {
+  if (call.arg("what") !== "quorum") throw usage("the only drill of a cluster is quorum", "try: aether cluster drill quorum");
+  return withFeature(
+    "drills",
+    call,
+    shell,
+    async ({ api }) => {
+      const drill = await api.call<QuorumDrill>("GET", apiPaths.fences.drill);
+      printResult(call, shell, drill, renderDrill(drill));
+      return exit.done;
+    },
+    6,
+  );
+};
+
+const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");
+
+export function renderDrill({ stops, schedules, needSecrets, goesOn }: QuorumDrill): string {
+  return [
+    stops.length === 0 ? "without members nothing would stop" : renderTable(columns, stops, true, Infinity),
+    `${counted(goesOn.instances, "instance")} and ${counted(goesOn.entrances, "entrance")} would go on`,
+    ...(schedules.length === 0 ? [] : [`no scheduled run would begin of: ${some(schedules)}`]),
+    ...(needSecrets.length === 0
+      ? []
+      : [
+          `secrets are kept off the disk, so after a reboot these would wait for a member (unless stay = true): ${some(needSecrets)}`,
+        ]),
+  ].join("\n");
+}

@@ -1,0 +1,89 @@
+/** `aether cluster scale --agents`. It works from the rows that it finds, so the next run finishes one that was interrupted. */
+import { managedAgentsMax, ScaleAgents, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import type { ScaleAgentsAnswer } from "@aether/core/internal/cluster/agent/join";
+import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
+import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ClusterAnswer } from "../../base/context/api.ts";
+import { byNodeName } from "../../base/members/members.ts";
+import {
+  readAgents,
+  refuseWithoutAgents,
+  retireAgents,
+  someNames,
+  submitCommand,
+  type AgentProvisioner,
+} from "../provision/agents.ts";
+import { LocalAgents } from "../provision/local-agents.ts";
+import type { Scaling } from "../provision/scaling.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { usage } from "../../base/terminal/failure.ts";
+import { noteReleasedMachines } from "./released-machines.ts";
+
+export interface AgentChanges {
+  readonly count: number;
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+  /** They count, and are not replaced. */
+  readonly lost: readonly string[];
+}
+
+/** Each is a Node.js process. */
+const localAgentsMax = 100;
+const reason = "cluster scale";
+
+/** Fails before anything is changed if the cluster cannot have so many. Resolves with the number that it has. */
+export async function checkAgentCount(s: Scaling, count: number): Promise<number> {
+  const max = s.journal?.provider === "local" ? localAgentsMax : managedAgentsMax;
+  if (count < 0 || count > max)
+    throw usage(
+      `--agents ${count}: a number from 0 to ${max} is expected`,
+      "more boxes can join by hand: aether agent token create",
+    );
+  refuseWithoutAgents(await s.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get));
+  return (await providersAgents(s)).length;
+}
+
+export async function scaleAgents(s: Scaling, call: Invocation, count: number): Promise<AgentChanges> {
+  const provisioner = await prepare(s, call, count);
+  const { answer } = await submitCommand(s, ScaleAgents.of(s.connection.context.cluster.name, { count }));
+  const { expected, surplus } = answer as ScaleAgentsAnswer;
+  const { releasedMachines } = await s.connection.api.call<typeof ManagedAgentsAnswer.Type>("GET", apiPaths.managedAgents.list);
+  noteReleasedMachines(
+    s.shell,
+    releasedMachines.filter((name) => surplus.includes(name)),
+  );
+  await retireAgents(s, surplus, reason);
+  await provisioner.removeLeft();
+  await provisioner.add(expected);
+  const staying = await providersAgents(s);
+  // An interrupted run with a lower count has drained them.
+  for (const row of staying)
+    if (isDrained(row.duty) && row.reason === reason) await submitCommand(s, UndrainAgent.of(row.name, {}));
+  const lost = staying.filter(({ contact }) => contact === "lost").map(({ name }) => name);
+  return { count, added: expected.toSorted(byNodeName), removed: surplus.toSorted(byNodeName), lost };
+}
+
+export const lostText = ({ lost }: AgentChanges): string =>
+  lost.length === 0
+    ? ""
+    : `\nlost and not replaced: ${someNames(lost)}\nto replace one, run this again after: aether node shutdown ${lost[0]} --force --reason lost`;
+
+const providersAgents = async (s: Scaling): Promise<readonly ManagedAgent[]> =>
+  [...(await readAgents(s)).values()].filter(({ name }) => !isMemberName(name));
+
+async function prepare(s: Scaling, call: Invocation, count: number): Promise<AgentProvisioner> {
+  if (s.journal?.hosts !== undefined) return (await import("../hosts/agents.ts")).prepareAgents(s, call, count);
+  if (s.journal?.provider !== "local") return (await import("../cloud/cloud-agents.ts")).prepareAgents(s, count);
+  const local = new LocalAgents(s, s.journal, s.folder);
+  // A surplus one must run to drain.
+  const restarted = await local.startStopped();
+  return {
+    removeLeft: () => local.removeLeft(),
+    add: async (names) => {
+      const rows = await readAgents(s);
+      await local.add([...names, ...restarted.filter((name) => rows.has(name))]);
+    },
+  };
+}

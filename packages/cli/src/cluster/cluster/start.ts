@@ -1,0 +1,132 @@
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
+import { readJournal, type Journal } from "../../base/home/journal.ts";
+import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
+import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../../base/provider/local-cluster.ts";
+import { provider } from "../../base/provider/provider-call.ts";
+import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
+import { StartProgress } from "./start-progress.ts";
+import { someNames } from "../provision/agents.ts";
+import { reconcileLocalAgents, startLocalAgents } from "../provision/local-agents.ts";
+
+const waitMs = 60_000;
+
+/** `aether cluster start`: everything that should run runs, a quorum stands, and nobody lags behind where the leader was. */
+export const run: Run = async (call, shell) => {
+  const context = await contextOf(call, shell);
+  const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
+  const progress = follow(shell);
+  const say = (text: string): void => progress.say(text);
+  const withinMs = call.duration("timeout") ?? waitMs;
+  let startedAgents: readonly string[] = [];
+  const started = await withClusterLock(folder, "cluster start", async () => {
+    if (journal.hosts !== undefined) {
+      const hosts = (await import("../../base/provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
+      const { startDaemons, awaitNodes } = await import("../hosts/daemons.ts");
+      const begun = await startDaemons(hosts, journal, say, (text) => shell.err(`warning: ${text}\n`));
+      await awaitNodes(hosts, context, journal.identity?.nodes ?? [], withinMs, say);
+      return begun;
+    }
+    if (journal.cloud !== undefined)
+      return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, say });
+    const names = await startMissing(journal, folder, say);
+    startedAgents = await startLocalAgents(journal, folder);
+    const local = await connectContext(context);
+    try {
+      await awaitDaemons(localProvider(journal.name, folder), local, journal.identity?.nodes ?? [], journal.name, withinMs, say);
+    } finally {
+      local.close();
+    }
+    return names;
+  });
+  // A start may have given machines in a cloud other addresses.
+  const connection = await connectContext(await contextOf(call, shell));
+  const index = await awaitCaughtUp(connection, shell.home, withinMs, say, call.duration("timeout") === undefined);
+  connection.close();
+  const agents = await withClusterLock(folder, "cluster start", async () =>
+    reconcileLocalAgents(
+      connection.context,
+      { ...(await requireJournal(shell.home, journal.name)), withinMs, say },
+      startedAgents,
+    ),
+  );
+  progress.end();
+  const what = started.length === 0 ? "every member ran already" : `started ${started.join(", ")}`;
+  const words = `${what}; all members have applied index ${index}${agents.length === 0 ? "" : `\nstarted agents: ${someNames(agents)}`}`;
+  printResult(call, shell, { name: journal.name, started, index, ...(agents.length === 0 ? {} : { agents }) }, words);
+  return exit.done;
+};
+
+/** The names that had to be started. An instance that is missing altogether is made again; it joins with an empty disk. */
+async function startMissing(journal: Journal, folder: ClusterFolder, say: (text: string) => void): Promise<readonly string[]> {
+  const { identity } = journal;
+  if (identity === null || !journal.formed) {
+    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
+  }
+  const cloud = localProvider(journal.name, folder);
+  const instances = await provider(cloud.compute.list(clusterLabels(journal.name)));
+  const started: string[] = [];
+  for (const node of identity.nodes) {
+    const instance = instances.find((candidate) => candidate.name === node.name);
+    if (instance?.state === "running") continue;
+    say(`starting ${node.name}`);
+    // Missing, or never finished being made or deleted: ensure does what is left to do.
+    if (instance === undefined || instance.state === "pending" || instance.state === "deleting")
+      await provider(cloud.compute.ensure(instanceSpec(journal, identity.clusterId, node, folder)));
+    else await provider(cloud.compute.power(instance.id, "start"));
+    started.push(node.name);
+  }
+  return started;
+}
+
+/**
+ * Resolves with the commit index that was there when a quorum stood, once every member has applied it. With `patient`, `withinMs` counts
+ * from the last progress of a member that is waited for.
+ */
+export async function awaitCaughtUp(
+  connection: Connection,
+  home: string,
+  withinMs: number,
+  say: (text: string) => void,
+  patient = false,
+): Promise<number> {
+  const progress = new StartProgress(connection);
+  const waitingFor = async (members: readonly MemberView[], waiting: string) => {
+    const loading = members.filter(({ role }) => role === "opening").map(({ name }) => `; ${name} is loading its data`);
+    return { waiting: waiting + loading.join(""), advanced: patient && (await progress.advanced(members)) };
+  };
+  let goal: number | null = null;
+  const hint = "aether cluster status shows who is behind";
+  return waitFor({ what: "every member has caught up", withinMs, everyMs: 100, say, hint }, async () => {
+    const view = await viewCluster(connection, home);
+    await failIfLocalEnded(home, view);
+    if (!view.quorum.holds)
+      return waitingFor(view.members, `waiting for a leader, ${view.quorum.answering} of ${view.quorum.voters} answer`);
+    goal ??= view.index;
+    const reached = goal;
+    const behind = view.members.filter((member) => (member.applied ?? -1) < reached);
+    // A member that came back with an empty disk is a learner first; until it votes again it protects nobody.
+    const joining = view.members.filter((member) => member.duty === "joining").map((member) => `${member.name} is joining`);
+    if (behind.length + joining.length === 0) return { ready: reached };
+    if (behind.length === 0) return { waiting: joining.join(", ") };
+    return waitingFor(behind, behind.map(({ name, applied }) => `${name} at ${applied ?? "nothing"} of ${reached}`).join(", "));
+  });
+}
+
+/** A daemon answers before it has read its data, and may end while it does. */
+async function failIfLocalEnded(home: string, view: ClusterView): Promise<void> {
+  const silent = new Set(view.members.filter(({ answers }) => !answers).map(({ name }) => name));
+  const journal = silent.size === 0 ? null : await readJournal(clusterFolder(home, view.name).journal);
+  if (journal?.provider !== "local") return;
+  await failIfEnded(
+    localProvider(journal.name, clusterFolder(home, journal.name, journal.settings.dataDir)),
+    journal.name,
+    silent,
+  );
+}

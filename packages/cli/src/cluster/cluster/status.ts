@@ -1,0 +1,230 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
+import { isRunning } from "@aether/core/internal/identity/rotation/transitions";
+import { renderAgents } from "./agents-text.ts";
+import { renderBackups, type BackupsView } from "./backups-text.ts";
+import { renderFleet } from "../cloud/fleet-text.ts";
+import type { BackupsAnswer, InstancesAnswer } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { fencesRoute } from "../../fencing/fence/api.ts";
+import { renderFences } from "../../fencing/fence/text.ts";
+import { orNull } from "../../base/placement/read.ts";
+import { findRotation } from "../../identity/rotation/read.ts";
+import { renderRunningRotation } from "../../identity/rotation/text.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { clearScreen } from "../../base/terminal/screen.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
+import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
+import { keepEndpoints } from "./keep-endpoints.ts";
+import { ownTenant } from "../../base/pki/person.ts";
+import { findDisruption } from "../../base/members/disruption.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
+import { findPromotions, renderPromotions, type Promotion } from "./promotions-text.ts";
+import { renderNotes } from "./status-notes.ts";
+import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
+import { countWorkloads, renderWorkloads, type WorkloadCounts } from "./workloads-text.ts";
+
+/** `aether cluster status`. Ends with 0 while a quorum stands, also when members are down, and with 5 when none is seen. */
+export const run: Run = async (call, shell) => {
+  if (!call.switched("watch")) return show(await look(call, shell), call, shell, "");
+  const everyMs = call.duration("interval") ?? 1_000;
+  for (;;) {
+    const view = await look(call, shell);
+    show(view, call, shell, shell.outIsTerminal && call.output !== "json" ? clearScreen : "");
+    await new Promise((resolve) => setTimeout(resolve, everyMs));
+  }
+};
+
+/** The members, how backups go, and in a cloud what the log says of the machines: null when nobody can say it. */
+export type StatusView = ClusterView & {
+  readonly backup: BackupsView | null;
+  readonly upgrade?: UpgradeStatus | null;
+  readonly rotation?: RotationShown;
+  readonly disruption?: DisruptionShown;
+  readonly expiring?: readonly Expiring[];
+  readonly workloads?: WorkloadCounts;
+  readonly fences?: readonly FenceShown[];
+  readonly promotions?: readonly Promotion[];
+  readonly fleet?: InstancesAnswer | null;
+};
+
+const askMs = 2_000;
+
+async function look(call: Invocation, shell: Shell): Promise<StatusView> {
+  const context = await contextOf(call, shell);
+  const tenant = await ownTenant(context);
+  // Every member would refuse, which looks like a lost quorum.
+  if (tenant !== undefined)
+    throw new Failure(
+      exit.rejected,
+      `the people of tenant ${tenant} may not see the cluster's status`,
+      `see: aether tenant show ${tenant}`,
+    );
+  const connection = await connectContext(context);
+  try {
+    const [upgrade, seen, backup, workloads, fences, rotation, disruption] = await Promise.all([
+      readUpgrade(connection.api, "stale"),
+      viewCluster(connection, shell.home),
+      backupsOf(connection),
+      countWorkloads(connection.api, askMs),
+      orNull(allItems(connection.api, fencesRoute, { stale: true, timeoutMs: askMs })),
+      findRotation(connection.api, askMs),
+      findDisruption(connection.api, askMs),
+    ]);
+    // Members that were starting a moment ago may be there by now.
+    const view =
+      seen.quorum.holds || !(await quorumConfirms(connection, seen))
+        ? seen
+        : withQuorum(await viewCluster(connection, shell.home));
+    await keepEndpoints(shell, connection.context, view.members);
+    const isInCloud = view.members.some(({ machine }) => machine !== undefined);
+    const expiring = await findExpiring(connection, shell.home, view.members);
+    const isShort = workloads?.["waiting"] !== undefined || workloads?.["degraded"] !== undefined;
+    const promotions = isShort ? await findPromotions(connection.api, askMs) : [];
+    return {
+      ...view,
+      backup,
+      upgrade: upgradeStatus(view, upgrade),
+      ...(rotation !== null && isRunning(rotation.phase) && { rotation }),
+      ...(disruption && { disruption }),
+      ...(workloads && { workloads }),
+      ...(fences !== null && fences.items.length > 0 && { fences: fences.items }),
+      ...(promotions.length > 0 && { promotions }),
+      ...(expiring.length === 0 ? {} : { expiring }),
+      ...(isInCloud ? { fleet: await fleetOf(connection) } : {}),
+    };
+  } finally {
+    connection.close();
+  }
+}
+
+/** Where only some members are reached from here, a read that a quorum has to confirm tells whether one stands. */
+async function quorumConfirms({ api }: Connection, { quorum }: ClusterView): Promise<boolean> {
+  if (quorum.answering === 0) return false;
+  try {
+    await api.call("GET", apiPaths.cluster.get, { timeoutMs: askMs });
+    return true;
+  } catch (error) {
+    if (error instanceof Failure) return false;
+    throw error;
+  }
+}
+
+const withQuorum = (view: ClusterView): ClusterView => ({ ...view, quorum: { ...view.quorum, holds: true } });
+
+async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
+  try {
+    return await api.call<InstancesAnswer>("GET", `${apiPaths.instances.list}?consistency=stale`, { timeoutMs: askMs });
+  } catch (error) {
+    if (error instanceof Failure) return null;
+    throw error;
+  }
+}
+
+async function backupsOf(connection: Connection): Promise<BackupsView | null> {
+  try {
+    const options = { timeoutMs: askMs };
+    const { backups: _listed, ...backup } = await connection.api.call<BackupsAnswer>(
+      "GET",
+      `${apiPaths.backups.list}?limit=1`,
+      options,
+    );
+    return backup;
+  } catch (error) {
+    if (error instanceof Failure) return null;
+    throw error;
+  }
+}
+
+function show(view: StatusView, call: Invocation, shell: Shell, before: string): number {
+  const text = call.output === "json" ? `${JSON.stringify(view)}\n` : renderStatus(view, shell, call.output === "wide");
+  shell.out(before + text);
+  return view.quorum.holds ? exit.done : exit.notReady;
+}
+
+/** The status for people. */
+export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "columns">, wide: boolean): string {
+  const { paint } = shell;
+  const { quorum, digests } = view;
+  const counts = `${quorum.answering} of ${quorum.voters} voters answer, ${quorum.needed} needed`;
+  const health = quorum.holds ? paint("green", `quorum holds: ${counts}`) : paint("red", `NO QUORUM: ${counts}`);
+  const agreement = {
+    true: paint("green", `states equal at index ${digests.index}`),
+    false: paint("red", `STATES DIFFER at index ${digests.index}`),
+    null: paint("dim", `states not compared: ${notCompared(view)}`),
+  }[String(digests.equal) as "true" | "false" | "null"];
+  const versions = [...new Set(view.members.flatMap((member) => member.version ?? []))];
+  const version = versions.length === 0 ? "" : `   version ${versions.join(", ")}`;
+  const leader = view.leader === null ? paint("red", "none") : paint("bold", view.leader);
+  return [
+    `cluster ${paint("bold", view.name)}   leader ${leader}   term ${view.term}   index ${view.index}${version}\n`,
+    `${health}   ${agreement}\n`,
+    `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}`,
+    `${renderWorkloads(view.workloads, paint)}${renderFences(view.fences ?? [], paint)}`,
+    `${renderPromotions(view.promotions ?? [], paint)}\n`,
+    view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
+    renderUpgrade(view.upgrade ?? null),
+    renderRunningRotation(view.rotation),
+    view.disruption ? `${printable(view.disruption.message)}; no other member is taken down meanwhile\n` : "",
+    renderNotes(view, paint),
+    renderExpiring(view.expiring ?? [], paint),
+    renderTable(columns(view, paint), view.members, wide, shell.columns),
+    quorum.holds ? "" : `${paint("bold", "next:")} ${view.otherCluster === true ? withoutAccess : withoutQuorum}\n`,
+  ].join("");
+}
+
+const withoutAccess = "another cluster answers there, as after a recovery: ask an operator for a new access file";
+const withoutQuorum =
+  "aether cluster start brings back members that are down; if their disks are lost for good: aether cluster recover --help";
+
+function notCompared({ members }: ClusterView): string {
+  return members.some((member) => member.answers) ? "members are at different indexes" : "no member answers";
+}
+
+function columns(view: ClusterView, paint: Shell["paint"]): readonly Column<MemberView>[] {
+  const inCloud = view.members.some(({ machine }) => machine !== undefined);
+  const process: readonly Column<MemberView>[] = [
+    { title: "PID", cell: (member) => String(member.pid ?? "-"), right: true, spare: 6 },
+  ];
+  const host: Column<MemberView> = { title: "HOST", cell: (member) => member.host ?? "-", spare: 1 };
+  const instance: Column<MemberView> = { title: "INSTANCE", cell: (member) => instanceText(member, paint), spare: 4 };
+  const machine: readonly Column<MemberView>[] = [
+    { title: "ZONE", cell: (member) => member.machine?.zone ?? "-", spare: 3 },
+    { title: "SIZE", cell: (member) => member.machine?.size ?? "-", spare: 6 },
+  ];
+  return [
+    { title: "NODE", cell: (member) => (member.name === view.leader ? paint("bold", member.name) : member.name) },
+    { title: "ID", cell: (member) => String(member.id ?? "-"), right: true, spare: 5 },
+    { title: "ROLE", cell: (member) => roleText(member, paint) },
+    { title: "DUTY", cell: (member) => dutyWord(member.duty) },
+    { title: "CONTACT", cell: (member) => (member.contact === "reachable" ? member.contact : paint("yellow", member.contact)) },
+    { title: "APPLIED", cell: (member) => String(member.applied ?? "-"), right: true },
+    { title: "LAG", cell: (member) => String(member.lag ?? "-"), right: true, spare: 1 },
+    { title: "ADDRESS", cell: (member) => member.address ?? "-", spare: 2 },
+    ...(view.members.some((member) => member.host !== undefined) ? [host] : [...(inCloud ? machine : process), instance]),
+    { title: "VERSION", cell: (member) => runningId(member) ?? "-", wide: true },
+    { title: "DATA", cell: (member) => member.dataDir ?? "-", wide: true },
+    { title: "MACHINE", cell: (member) => member.machine?.id ?? "-", wide: true },
+    { title: "SILENCE", cell: (member) => member.silence ?? "", wide: true },
+  ];
+}
+
+/** A member that only its peers reach is no loss of the cluster's. */
+function roleText({ reach, role }: MemberView, paint: Shell["paint"]): string {
+  if (reach === "here") return role;
+  return reach === "elsewhere" ? paint("yellow", "not reachable from here") : paint("red", "silent");
+}
+
+/** With the vendor's own word where it makes none. */
+function instanceText({ state, machine }: MemberView, paint: Shell["paint"]): string {
+  const fault = machine?.fault ?? null;
+  if (fault === null) return state ?? "-";
+  return paint("red", `${state ?? "-"}: ${fault.code === "" ? fault.tag : fault.code}`);
+}

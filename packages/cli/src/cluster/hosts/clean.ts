@@ -1,0 +1,33 @@
+/** `aether host clean HOST`: removes an abandoned installation, so that the host is free again. */
+import { isAgentInstallation, nodeOf } from "@aether/cloud/internal/hosts/installations";
+import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
+import { withClusterLock } from "../../base/provider/local-cluster.ts";
+import { contextOf } from "../../base/context/connection.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { onHosts } from "../../base/provider/hosts-access.ts";
+import { HostsCluster } from "./hosts-cluster.ts";
+
+export const run: Run = async (call, shell) => {
+  const { instances, folder } = await HostsCluster.open((await contextOf(call, shell)).cluster.name, shell);
+  const { name, login } = await onHosts(async () => instances.hostNamed(call.arg("host")));
+  const removed = await withClusterLock(folder, "host clean", async () => {
+    const record = (await onHosts(() => instances.records())).find(({ host }) => host === name);
+    if (record === undefined) return false;
+    if (record.abandoned !== true)
+      throw new Failure(
+        exit.rejected,
+        `${name} has a node of the cluster`,
+        isAgentInstallation(record)
+          ? `remove its agent first: aether node shutdown ${nodeOf(record)}, or aether cluster scale --agents N`
+          : `move it first: aether node replace ${nodeOf(record)}`,
+      );
+    if (login !== null) await onHosts(() => instances.uninstall(record));
+    await instances.forget(record.id);
+    return login !== null;
+  });
+  const words = login === null ? `${name} counts as free; run there: sudo sh ${uninstaller}` : `${name} is free`;
+  printResult(call, shell, { name, removed }, removed ? `Aether is removed from ${name}, which is free again` : words);
+  return exit.done;
+};

@@ -1,0 +1,84 @@
+/** `aether host command HOST`: the installation as one line, for a host that nobody may log in to. */
+import { existsSync } from "node:fs";
+import { gzipSync } from "node:zlib";
+import { value as reveal } from "effect/Redacted";
+import { claimScript, listenScript, unpackScript } from "@aether/cloud/internal/hosts/scripts";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { createIdentity } from "../provision/identity.ts";
+import { readJournal } from "../../base/home/journal.ts";
+import { Steps } from "../provision/steps.ts";
+import { withClusterLock } from "../../base/provider/local-cluster.ts";
+import { providerFor } from "../../base/provider/provider-call.ts";
+import { contextOf } from "../../base/context/connection.ts";
+import { clusterFolder, fileDefault } from "../../base/home/home.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
+import { HostsCluster } from "./hosts-cluster.ts";
+import { makeHostsProvisioner } from "./hosts-provisioner.ts";
+
+export const run: Run = async (call, shell) => {
+  const file = call.text("config") ?? (call.text("context") === undefined && existsSync(fileDefault) ? fileDefault : undefined);
+  const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
+  if (plan !== null) await decideIdentity(plan, call.arg("host"), shell);
+  const cluster = await HostsCluster.open(plan?.name ?? (await contextOf(call, shell)).cluster.name, shell);
+  const { instances } = cluster;
+  const host = await onHosts(async () => instances.hostNamed(call.arg("host")));
+  const node = cluster.nodes.find((one) => one.host?.name === host.name);
+  if (node === undefined) {
+    const hint = `give it one, and run this while that command waits: aether cluster scale --members ${cluster.nodes.length + 1} --host ${host.name}`;
+    throw new Failure(exit.rejected, `${host.name} is spare: it has no node yet`, hint);
+  }
+  const fetches = host.login === null && instances.options.settings.bundleUrl !== null;
+  if (fetches && call.text("bundle") !== undefined)
+    throw usage("the machine fetches its bundle from [cloud] bundle_url", "leave out --bundle");
+  const spec = (await cluster.installer()).specOf(node);
+  const reserve = () => onHosts(() => instances.reserve(spec));
+  // A command that waits for this host holds the lock, and has written the record.
+  const isRecorded = (await onHosts(() => instances.records())).some((one) => one.host === host.name);
+  const { record } = await (isRecorded ? reserve() : withClusterLock(cluster.folder, "host command", reserve));
+  const bundle = call.text("bundle") ?? "aether.tar.gz";
+  const script = [
+    fetches ? "" : findBundle(bundle),
+    claimScript(record),
+    fetches ? "" : `if ! has_bundle; then { ${unpackScript(null)} } <"$bundle"; fi`,
+    listenScript + reveal(spec.userData),
+    `echo "this machine waits to become ${node.name} of ${spec.key.cluster}"`,
+  ];
+  const command = oneLine(script.join("\n"));
+  const source = fetches ? "fetches Aether from bundle_url" : `needs ${bundle} there, made by: aether cloud bundle FILE`;
+  shell.err(`Run this on ${host.name}. Keep it secret: it holds the join token of ${node.name}.\nIt ${source}\n`);
+  printResult(call, shell, { host: host.name, node: node.name, command }, command);
+  return exit.done;
+};
+
+const findBundle = (path: string): string => `bundle=$(realpath -m -- ${quoted(path)})
+[ -f "$bundle" ] || [ -f /opt/aether/aetherd.js ] || { echo "there is no $bundle; aether cloud bundle FILE makes one" >&2; exit 1; }`;
+
+/** A plain scalar of YAML too. In braces, a script that was cut short does not run at all. */
+function oneLine(script: string): string {
+  const packed = gzipSync(`{\n${script}\n} </dev/null\n`, { level: 9 }).toString("base64");
+  return `echo ${packed} | base64 -d | gzip -d | $(test $(id -u) = 0 || echo sudo) sh`;
+}
+
+/** A join token is derived from the cluster's id, so before the first bootstrap its step 5 runs here. */
+async function decideIdentity(plan: ClusterPlan, host: string, shell: Shell): Promise<void> {
+  const { hosts } = plan;
+  if (hosts === undefined) throw usage(`${plan.file} has no hosts`, 'this command is for [cloud] provider = "hosts"');
+  const folder = clusterFolder(shell.home, plan.name);
+  if (((await readJournal(folder.journal))?.identity ?? null) !== null) return;
+  await onHosts(async () => openHosts(hosts, folder, shell).hostNamed(host));
+  await withClusterLock(folder, "host command", async () => {
+    const steps = new Steps(shell, false);
+    await steps.open(plan, folder);
+    const { result: secret } = await resolveSecret(plan, folder, shell);
+    const provider = await providerFor(plan, folder, shell);
+    await createIdentity(
+      { shell, steps, plan, folder, provider, secret, provisioner: makeHostsProvisioner(hosts), waitMs: 0 },
+      secret,
+    );
+  });
+}

@@ -1,0 +1,82 @@
+/** The commands for clusters on one's own machines, as data. */
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, ignoreCheck, nodeArgument, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+
+const hostArgument = { name: "host", about: "its name in [[hosts]], or its address if it has none" };
+
+export const hostCommands: readonly CommandSpec[] = [
+  {
+    path: ["node", "replace"],
+    summary: "Move a node to another one of your machines",
+    about:
+      "For provider hosts. The node keeps its name and gets its data from the others,\n" +
+      "which must hold a quorum without it. Aether is removed from the old machine if\n" +
+      "that can be reached. If interrupted, run it again.",
+    examples: [
+      { line: "aether node replace n2", about: "on the next free host" },
+      { line: "aether node replace n2 --host admin@192.0.2.14", about: "on this machine" },
+    ],
+    args: [nodeArgument],
+    flags: [
+      {
+        name: "host",
+        kind: "text",
+        placeholder: "HOST",
+        about: "a name in [[hosts]], or [USER@]ADDRESS; the node's own host to install it anew",
+      },
+      ignoreCheck,
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      timeout("longest wait for the new node (10m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./replace.ts"),
+  },
+  {
+    path: ["host", "list"],
+    summary: "Show your machines, their nodes and what is installed",
+    examples: [{ line: "aether host list -o wide", about: "with the files and the user on each" }],
+    args: [],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    path: ["host", "command"],
+    summary: "Print one line that installs a node without a login",
+    about:
+      "Paste the line on the machine, or put it into cloud-init's runcmd or onto a USB\n" +
+      "stick. The machine then waits an hour for bootstrap, scale or replace to enrol\n" +
+      "it. Keep the line secret: it holds a join token.",
+    examples: [
+      { line: "aether host command gamma", about: "" },
+      { line: "aether host command gamma --bundle /mnt/aether.tar.gz", about: "from a stick" },
+    ],
+    args: [hostArgument],
+    flags: [
+      {
+        name: "config",
+        kind: "text",
+        placeholder: "FILE",
+        about: "the cluster's file (cluster.toml here, else the context's cluster)",
+        completion: "file",
+      },
+      {
+        name: "bundle",
+        kind: "text",
+        placeholder: "PATH",
+        about: "where the machine finds the bundle if there is no bundle_url (aether.tar.gz)",
+      },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./command.ts"),
+  },
+  {
+    path: ["host", "clean"],
+    summary: "Remove a former node from a machine that is back",
+    examples: [{ line: "aether host clean beta", about: "after its node was replaced while it was down" }],
+    args: [hostArgument],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./clean.ts"),
+  },
+];

@@ -1,0 +1,89 @@
+/** `aether cluster start` and `stop` on hosts. They act on the unit aetherd: the machines may have other work. */
+import { makeHostsProvider } from "@aether/cloud/internal/hosts";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { isAgentInstallation } from "@aether/cloud/internal/hosts/installations";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import { dialOf, type Journal, type JournalNode } from "../../base/home/journal.ts";
+import { awaitDaemons } from "../provision/provision.ts";
+import { sideBySide } from "../../base/provider/side-by-side.ts";
+import { connectContext } from "../../base/context/connection.ts";
+import type { Context } from "../../base/context/contexts.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { onHosts } from "../../base/provider/hosts-access.ts";
+
+type Say = (text: string) => void;
+
+/** Starts all that can be started, and then fails if a member could not. A host that is off is switched on by its power_command. */
+export async function startDaemons(hosts: HostInstances, journal: Journal, say: Say, warn = say): Promise<readonly string[]> {
+  if (!journal.formed)
+    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
+  const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
+  const started = await sideBySide(journal.identity?.nodes ?? [], async ({ name, host }) => {
+    const instance = instances.find((one) => one.name === name);
+    if (instance?.state === "running") return [];
+    if (instance === undefined || instance.rawState === "gone")
+      throw new Failure(
+        exit.failed,
+        `${name} is no longer installed on ${host?.name}`,
+        `aether node replace ${name} --host ${host?.name}`,
+      );
+    if (instance.rawState === "unreachable") {
+      const hint = `switch the machine on: its node starts with it. If it is lost for good: aether node replace ${name}`;
+      throw new Failure(exit.notReady, `${name} cannot be started: ${instance.facts["silence"]}`, hint);
+    }
+    say(`starting ${name}`);
+    await start(hosts, instance);
+    return [name];
+  });
+  const stopped = instances.filter((one) => isAgentInstallation(one) && one.state !== "running");
+  const agents = await sideBySide(stopped, async (instance) => {
+    say(`starting ${instance.name}`);
+    try {
+      await start(hosts, instance);
+      return [instance.name];
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      warn(`agent ${instance.name} is not started: ${error.message}`);
+      return [];
+    }
+  });
+  return [...started, ...agents].flat();
+}
+
+const start = (hosts: HostInstances, { id, rawState }: Instance): Promise<void> =>
+  onHosts((signal) => (rawState === "off" ? hosts.power(id, "start", signal) : hosts.service(id, "start")));
+
+/** Stops none unless it can stop all that are seen running: half a cluster has lost its quorum for nothing. */
+export async function stopDaemons(hosts: HostInstances, journal: Journal, say: Say, warn: Say): Promise<readonly string[]> {
+  const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
+  const beyond = instances.find(({ rawState }) => rawState === "listening");
+  if (beyond !== undefined) {
+    const hint = "nothing was stopped; run there first: sudo systemctl stop aetherd";
+    throw new Failure(exit.rejected, `${beyond.name} cannot be stopped from here: ${beyond.facts["silence"]}`, hint);
+  }
+  for (const { name, rawState, facts } of instances)
+    if (rawState === "unreachable") warn(`${name} may still run: ${facts["silence"]}`);
+  const running = instances.filter(({ rawState }) => rawState.startsWith("activ"));
+  const names = running.map(({ name }) => name);
+  if (names.length > 0) say(`stopping ${names.join(", ")}`);
+  await sideBySide(running, ({ id }) => onHosts(() => hosts.service(id, "stop")));
+  return names;
+}
+
+/** Until each one's daemon answers this computer. */
+export async function awaitNodes(
+  hosts: HostInstances,
+  context: Context,
+  nodes: readonly JournalNode[],
+  withinMs: number,
+  say: Say,
+): Promise<void> {
+  const connection = await connectContext(context);
+  try {
+    const dialled = nodes.map((node) => ({ ...node, address: dialOf(node) }));
+    await awaitDaemons(makeHostsProvider(hosts), connection, dialled, context.cluster.name, withinMs, say);
+  } finally {
+    connection.close();
+  }
+}

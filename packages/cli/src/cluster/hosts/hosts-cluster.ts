@@ -1,0 +1,235 @@
+/** A running cluster on hosts, for commands that add, move and remove nodes. Whoever changes it holds the cluster's lock. */
+import { value as reveal } from "effect/Redacted";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
+import { asAnswer } from "@aether/cloud/internal/hosts/failure";
+import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { compareConfigurations } from "@aether/core/internal/config/changes";
+import { repeatedKey } from "@aether/core/internal/config/hosts-rules";
+import { hostOf, type Host, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
+import { requireJournal } from "../../base/provider/local-cluster.ts";
+import type { Api, ClusterAnswer } from "../../base/context/api.ts";
+import type { ClusterFolder } from "../../base/home/home.ts";
+import { findSecret } from "../../base/pki/cluster-secret.ts";
+import { openAuthority } from "../../base/pki/pki.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
+import { Installer, pasteHint } from "./installer.ts";
+import { saveEndpoints } from "./inventory-change.ts";
+import { chooseHosts, entryOf, hostOfNode } from "./placement.ts";
+import { refuseUnfit } from "./preflight.ts";
+
+type Role = "member" | "agent";
+type Selection = (record: Installation) => boolean;
+const isInUse: Selection = ({ abandoned }) => abandoned !== true;
+
+export class HostsCluster {
+  readonly folder: ClusterFolder;
+  readonly #shell: Shell;
+  readonly #say: (text: string) => void;
+  #journal: Journal & { readonly hosts: HostsSettings };
+
+  private constructor(
+    shell: Shell,
+    folder: ClusterFolder,
+    journal: Journal & { readonly hosts: HostsSettings },
+    say: (text: string) => void,
+  ) {
+    this.#shell = shell;
+    this.folder = folder;
+    this.#journal = journal;
+    this.#say = say;
+  }
+
+  static async open(name: string, shell: Shell, say: (text: string) => void = () => undefined): Promise<HostsCluster> {
+    const { journal, folder } = await requireJournal(shell.home, name);
+    const { hosts, provider } = journal;
+    if (hosts !== undefined) return new HostsCluster(shell, folder, { ...journal, hosts }, say);
+    const hint =
+      provider === "local"
+        ? "aether cluster start brings back a lost node"
+        : "the leader replaces a lost node after [cloud] heal_after";
+    throw new Failure(exit.rejected, `this command is for provider hosts, and ${name} has provider ${provider}`, hint);
+  }
+
+  get instances(): HostInstances {
+    return openHosts(this.#journal.hosts, this.folder, this.#shell);
+  }
+
+  get nodes(): readonly JournalNode[] {
+    return this.#journal.identity?.nodes ?? [];
+  }
+
+  hostOf(node: JournalNode): Host {
+    return hostOfNode(this.#journal.hosts, node);
+  }
+
+  /** The host of that name, address or login; else a new one, which is not in the inventory yet. */
+  find(text: string): Host {
+    const { inventory, nodePort } = this.#journal.hosts;
+    const named = inventory.find(({ name, login }) => name === text || login === text);
+    if (named !== undefined) return named;
+    const host = hostOf(entryOf(text), nodePort);
+    return inventory.find((known) => repeatedKey(host, [known]) !== null) ?? host;
+  }
+
+  /** The hosts that `--host` names, without those that have a node: an interrupted run has used them. */
+  async unused(texts: readonly string[]): Promise<readonly Host[]> {
+    const used = (await onHosts(() => this.instances.records())).filter(isInUse).map(({ host }) => host);
+    return texts.map((text) => this.find(text)).filter(({ name }) => !used.includes(name));
+  }
+
+  /** `count` hosts for new nodes, the `named` ones first. `leaving`: a node that does not count for the zones. */
+  async choose(count: number, named: readonly Host[], leaving = "", role: Role = "member"): Promise<readonly Host[]> {
+    const records = await onHosts(() => this.instances.records());
+    const agents = new Map(
+      records.filter((one) => isInUse(one) && isAgentInstallation(one)).map((one) => [one.host, nodeOf(one)]),
+    );
+    const suits = ({ login }: Host): boolean => role === "member" || login !== null;
+    const nodeOn = ({ name }: Host): string | undefined =>
+      this.nodes.find(({ host }) => host?.name === name)?.name ?? agents.get(name);
+    const isFree = (host: Host): boolean => nodeOn(host) === undefined && !records.some((record) => record.host === host.name);
+    for (const [at, host] of named.entries()) {
+      if (repeatedKey(host, named.slice(0, at)) !== null)
+        throw new Failure(exit.usage, `${host.name} is named twice`, "a host has one node");
+      if (nodeOn(host) !== undefined)
+        throw new Failure(exit.rejected, `${host.name} has ${nodeOn(host)}`, "aether host list shows which hosts are free");
+      if (!suits(host))
+        throw new Failure(exit.rejected, `${host.name} has no login`, "join it by hand: aether agent token create");
+      if (!isFree(host))
+        throw new Failure(exit.rejected, `${host.name} has the files of a former node`, `aether host clean ${host.name}`);
+    }
+    const members = this.nodes.filter(({ name }) => name !== leaving).map((node) => this.hostOf(node));
+    const used = role === "member" ? members : this.#journal.hosts.inventory.filter(({ name }) => agents.has(name));
+    const free = this.#journal.hosts.inventory.filter((host) => isFree(host) && suits(host) && !named.includes(host));
+    const chosen = [...named, ...chooseHosts(free, [...used, ...named], count - named.length)];
+    if (chosen.length >= count) return chosen.slice(0, count);
+    const former = records.find((record) => !isInUse(record));
+    const clean = former === undefined ? "" : `\n      or erase a former node: aether host clean ${former.host}`;
+    const hint = "name another machine with --host USER@ADDRESS, or add [[hosts]] to the cluster file: aether cluster apply FILE";
+    throw new Failure(
+      exit.rejected,
+      `too few free hosts${role === "agent" ? " with a login" : ""}: ${count} needed, ${chosen.length} free`,
+      hint + clean,
+    );
+  }
+
+  /** Fails unless nodes can be made on these hosts. `answering`: the names of the nodes that they must reach. */
+  async check(
+    hosts: readonly Host[],
+    answering: readonly string[],
+    ignored: readonly string[],
+    role: Role = "member",
+  ): Promise<void> {
+    if (role === "member") await this.installer();
+    this.#say(`checking ${hosts.map(({ name }) => name).join(", ")}`);
+    const members = this.nodes.filter(({ name }) => answering.includes(name)).map((node) => this.hostOf(node));
+    await refuseUnfit(this.instances, { hosts, members, ignored, role, warn: (text) => this.#warn(text) });
+  }
+
+  /** New nodes begin with the journal's routes and backup token, which an apply from another computer has not changed. */
+  async refuseOutdated(api: Api): Promise<void> {
+    const { configuration, configurationIndex = 0 } = await api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+    const keys = compareConfigurations(configuration, this.#journal.configuration)
+      .filter(({ change }) => change !== "scale" && typeof change !== "object")
+      .map(({ key }) => key);
+    if (configurationIndex === 0 || keys.length === 0) return;
+    const hint = "run here, with the file that was applied last: aether cluster apply FILE";
+    throw new Failure(exit.rejected, `this computer has an older configuration than the cluster: ${keys.join(", ")}`, hint);
+  }
+
+  /** Fails when the secret that is found is not this cluster's. */
+  async installer(): Promise<Installer> {
+    const { name, identity } = this.#journal;
+    const secret = await findSecret(this.#journal, this.folder, this.#shell);
+    await openAuthority(this.folder.pki, identity?.clusterId ?? "", name, reveal(secret));
+    return Installer.open(this.instances, this.#journal, this.folder, secret);
+  }
+
+  /** Writes down that the node is on this host, before the host is touched. */
+  async place(node: JournalNode, host: Host): Promise<void> {
+    await this.include(host, [...this.nodes.filter(({ name }) => name !== node.name), node]);
+  }
+
+  /** Writes the journal, with this host in its inventory. */
+  async include(host: Host, nodes = this.nodes): Promise<void> {
+    const { hosts } = this.#journal;
+    if (!hosts.inventory.includes(host)) {
+      this.#journal = { ...this.#journal, hosts: { ...hosts, inventory: [...hosts.inventory, host] } };
+      this.#warn(`add this host to the cluster file:\n  [[hosts]]\n  address = "${host.name}"\n  login = "${host.login}"`);
+    }
+    await this.#write(nodes);
+  }
+
+  /** Installs and enrols a node that is placed. It then joins by itself. */
+  async bringUp(node: JournalNode, withinMs: number): Promise<void> {
+    const host = this.hostOf(node);
+    const installer = await this.installer();
+    this.#say(`installing ${node.name} on ${host.name}`);
+    await installer.install(node);
+    this.#say(host.login === null ? pasteHint(host) : `enrolling ${node.name}`);
+    await installer.enrol(node, this.nodes, withinMs);
+  }
+
+  /** Starts or stops the node's daemon. Its host may be dead, so a failure is only told. */
+  async service(node: string, verb: "start" | "stop"): Promise<void> {
+    for (const { id, host } of await this.#recordsOf(node, isInUse)) {
+      this.#say(`${verb === "stop" ? "stopping" : "starting"} ${node} on ${host}`);
+      const done = await this.instances.service(id, verb).catch(asAnswer);
+      if (done instanceof CloudFailure) this.#warn(`cannot ${verb} ${node} on ${host}: ${done.message}`);
+    }
+  }
+
+  /** Their files stay, and their hosts stay taken. */
+  async abandon(node: string, which: Selection): Promise<void> {
+    for (const record of await this.#recordsOf(node, which)) await this.instances.abandon(record);
+  }
+
+  /** Removes the installations of a node from their hosts, or abandons them where that fails. */
+  async vacate(node: string, which: Selection): Promise<void> {
+    const { instances } = this;
+    for (const record of await this.#recordsOf(node, which)) {
+      this.#say(`removing ${node} from ${record.host}`);
+      const removed = await instances.delete(record.id).catch(asAnswer);
+      if (!(removed instanceof CloudFailure)) continue;
+      await instances.abandon(record);
+      const kept = isAgentInstallation(record) ? `the files of ${node}` : "its data and the cluster secret";
+      this.#warn(`${record.host} keeps ${kept} (${removed.message}); later: aether host clean ${record.host}`);
+    }
+  }
+
+  /** For a node that has left the cluster. */
+  async release(node: string): Promise<void> {
+    await this.vacate(node, isInUse);
+    await this.#write(this.nodes.filter(({ name }) => name !== node));
+  }
+
+  /** As {@link release}, but a member's data stays on its host. */
+  async retire(node: string): Promise<void> {
+    await this.vacate(node, (record) => isInUse(record) && isAgentInstallation(record));
+    await this.service(node, "stop");
+    for (const record of await this.#recordsOf(node, isInUse)) {
+      await this.instances.abandon(record);
+      this.#warn(`${record.host} keeps its data and the cluster secret; to erase them: aether host clean ${record.host}`);
+    }
+    await this.#write(this.nodes.filter(({ name }) => name !== node));
+  }
+
+  async #recordsOf(node: string, which: Selection): Promise<readonly Installation[]> {
+    return (await onHosts(() => this.instances.records())).filter((record) => nodeOf(record) === node && which(record));
+  }
+
+  async #write(nodes: readonly JournalNode[]): Promise<void> {
+    const { identity } = this.#journal;
+    this.#journal = { ...this.#journal, identity: identity && { ...identity, nodes } };
+    await writeJournal(this.folder.journal, this.#journal);
+    await saveEndpoints(this.#shell.home, this.#journal);
+  }
+
+  #warn(text: string): void {
+    this.#shell.err(`${this.#shell.errIsTerminal ? "\r\u001B[2K" : ""}warning: ${text}\n`);
+  }
+}

@@ -1,0 +1,116 @@
+/** Makes nodes on hosts, with the files and the enrolment that a cloud's machine gets. */
+import { make as redact, type Redacted } from "effect/Redacted";
+import { bookKeys, specDigest } from "@aether/cloud/internal/contract/derivation";
+import type { Installation } from "@aether/cloud/internal/hosts/installations";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { plainLines } from "@aether/cloud/internal/hosts/program";
+import { writeFile } from "@aether/cloud/internal/hosts/scripts";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrolment/joins";
+import { enrol, EnrolmentFailed } from "@aether/node/internal/cluster/enrolment/provisioner";
+import { aetherdLine, parseBundleUrl } from "@aether/node/internal/cluster/enrolment/start-script";
+import {
+  anyReleaseConfig,
+  cloudConfigFor,
+  withMemberAgent,
+  type CloudConfig,
+} from "@aether/node/internal/cluster/enrolment/user-data";
+import type { Journal, JournalNode } from "../../base/home/journal.ts";
+import type { ClusterFolder } from "../../base/home/home.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { onHosts } from "../../base/provider/hosts-access.ts";
+import { hostOfNode } from "./placement.ts";
+
+export class Installer {
+  readonly #hosts: HostInstances;
+  readonly #joins: Joins;
+  /** As they were before this command. */
+  readonly #records: readonly Installation[];
+  readonly #hasAgents: boolean;
+
+  private constructor(hosts: HostInstances, joins: Joins, records: readonly Installation[], hasAgents: boolean) {
+    this.#hasAgents = hasAgents;
+    this.#hosts = hosts;
+    this.#joins = joins;
+    this.#records = records;
+  }
+
+  static async open(hosts: HostInstances, journal: Journal, folder: ClusterFolder, secret: Redacted): Promise<Installer> {
+    if (journal.identity === null) throw new Error("a cluster has its identity before it has nodes");
+    const { raft, history, backup } = journal.settings;
+    const token = backup?.remoteToken === true ? await readIfThere(folder.backupToken) : null;
+    const joins = await makeJoins({
+      cluster: { id: journal.identity.clusterId, name: journal.name },
+      secret,
+      settings: hosts.options.settings,
+      daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
+      files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: null },
+    });
+    return new Installer(hosts, joins, await onHosts(() => hosts.records()), memberRolesIn(journal.configuration).agents);
+  }
+
+  /** Its user data is a script that does what cloud-init would. Only a host without a login fetches from `bundle_url`. */
+  specOf(node: JournalNode): InstanceSpec {
+    const { settings } = this.#hosts.options;
+    const bundle = hostOfNode(settings, node).login === null ? parseBundleUrl(settings.bundleUrl ?? "") : null;
+    const joinFile = this.#joins.joinFileOf(attemptOf(node));
+    const spec = { ...this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" }), address: node.address };
+    const olderScript = scriptOf(cloudConfigFor(joinFile, bundle, 1));
+    const older = { ...spec, userData: redact(olderScript) };
+    // An installation that an older command began must keep its digest.
+    if (this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
+    // What is yet to be fetched cannot be asked now.
+    if (bundle !== null)
+      return { ...spec, userData: redact(scriptOf(withMemberAgent(anyReleaseConfig(joinFile, bundle), this.#hasAgents))) };
+    const script = scriptOf(withMemberAgent(cloudConfigFor(joinFile, bundle, 2), this.#hasAgents));
+    return { ...spec, userData: redact(`if ${knowsJoin}; then\n${script}\nelse\n${olderScript}\nfi`) };
+  }
+
+  /** Says whether it was begun now. */
+  async install(node: JournalNode): Promise<boolean> {
+    return (await onHosts(() => this.#hosts.ensure(this.specOf(node)))).created;
+  }
+
+  /** `nodes`: whom it asks first. */
+  async enrol(node: JournalNode, nodes: readonly JournalNode[], withinMs: number): Promise<"enrolled" | "already"> {
+    const host = hostOfNode(this.#hosts.options.settings, node);
+    const seeds = nodes.map(({ name, member, address }) => ({ name, member, address }));
+    const joinBundle = this.#joins.identityOf({ node: node.name, member: node.member, advertise: node.address, seeds });
+    const identity = { ...joinBundle, configuration: { ...joinBundle.configuration, routes: host.routes } };
+    try {
+      return await enrol({ address: host.address, joinFile: this.#joins.joinFileOf(attemptOf(node)), identity, withinMs });
+    } catch (error) {
+      if (!(error instanceof EnrolmentFailed)) throw error;
+      throw new Failure(error.fault === "unreachable" ? exit.notReady : exit.failed, error.message, await this.#hintFor(host));
+    }
+  }
+
+  async #hintFor(host: Host): Promise<string> {
+    if (host.login === null) return `${pasteHint(host)}; if you have, check its firewall and run there: journalctl -u aetherd`;
+    const log = await this.#hosts.options.logins
+      .run(host, "read the log", "journalctl -q -u aetherd -o cat -n 4")
+      .catch(() => "");
+    return [
+      `check that ${host.address} leads to ${host.name} and is open in its firewall`,
+      ...plainLines(log).map((line) => `its log: ${line}`),
+    ].join("\n      ");
+  }
+}
+
+const knowsJoin = `${aetherdLine([])} --help </dev/null | grep -q -e --join`;
+
+export const scriptOf = ({ write_files: files, runcmd }: CloudConfig): string =>
+  [
+    ...files.map(({ path, permissions, content }) => `if [ ! -e ${path} ]; then ${writeFile(path, permissions, content)}fi`),
+    ...runcmd.map((words) => words.map(quoted).join(" ")),
+    // After a power cut the node must start again, also where /etc is on another disk than its data.
+    "sync /etc /etc/aether /etc/systemd/system /etc/systemd/system/multi-user.target.wants",
+  ].join("\n");
+
+const attemptOf = ({ name, host }: JournalNode) => ({ node: name, attempt: host?.attempt ?? 1 });
+
+export const pasteHint = ({ name }: Host): string => `run on ${name} the line from: aether host command ${name}`;

@@ -1,0 +1,103 @@
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { builtCommand } from "../../testing/built-command.ts";
+import { Bindings, readPage } from "../../testing/page.ts";
+import { PageShell } from "../../testing/page-shell.ts";
+
+const obstacle = labObstacle();
+const read = (path: string): string => readFileSync(join(import.meta.dirname, "../../../../..", path), "utf8");
+const names = ["alpha", "beta", "gamma", "delta", "epsilon"];
+const readme = (/## On your own machines\n.*?```sh\n(.*?)\n```/s.exec(read("README.md"))?.[1] ?? "").split("\n");
+
+describe.skipIf(obstacle !== null)(
+  `typed in on real logins${obstacle === null ? "" : ` (skipped: ${obstacle})`}`,
+  { timeout: 400_000 },
+  () => {
+    let lab: HostsLab;
+    let shell: PageShell;
+    let before: readonly string[];
+    /** The tools for users keep a copy of each file, NAME-; systemd and sudo keep state of their own. */
+    const systems = () =>
+      Promise.all(
+        names.map((name) =>
+          lab.on(
+            name,
+            "find /etc /opt /var/lib /home ! -name '*-' ! -path '/var/lib/s*' ! -name private | sort; cat /etc/passwd /etc/group",
+          ),
+        ),
+      );
+    async function type(line: string, exitCode = 0): Promise<readonly string[]> {
+      const { code, printed } = await shell.run(`PATH='${lab.bin}':$PATH\n${line}`);
+      expect(code, `${line}\n${printed.join("\n")}\n`).toBe(exitCode);
+      return printed;
+    }
+
+    beforeAll(async () => {
+      lab = await HostsLab.open(names.map((name) => ({ name })));
+      lab.wrap("aether", [process.execPath, builtCommand]);
+      shell = new PageShell();
+      shell.runMs = 380_000;
+      rmSync(join(shell.folder, "cluster.toml"));
+      before = await systems();
+    }, 600_000);
+    afterAll(async () => {
+      await lab.close();
+      await shell.dispose();
+    });
+
+    it("the README forms a cluster and moves a node", async () => {
+      for (const line of readme.slice(0, -1)) await type(line);
+      expect((await type("aether host list")).join("\n")).toMatch(/beta +- +free.*delta +n2 +active/s);
+      await type("aether setting set motto kept");
+    });
+
+    it("the members run an application, which cannot read their keys, and a moved one does so again", async () => {
+      await expect
+        .poll(async () => (await type("aether ingress list")).join("\n"), { timeout: 90_000, interval: 1_000 })
+        .toMatch(/n2 +serving .*192\.0\.2\.14/);
+      expect((await type("aether init && aether deploy")).at(-1)).toMatch(/^http:\/\/192\.0\.2\.\d+\/$/);
+      const visit = `/opt/aether/bin/node -e 'fetch("http://192.0.2.14/").then((answer) => answer.text()).then(console.log)'`;
+      expect(await lab.on("alpha", visit)).toContain("Hello from");
+      expect(await type("aether exec hello.0 -- sh -c 'id -un; ls /var/lib/aether 2>&1 || true'")).toEqual([
+        "nobody",
+        expect.stringContaining("Permission denied"),
+      ]);
+    });
+
+    it("docs/bad-days/machine-lost.md replaces a dead machine and loses nothing", async () => {
+      const page = read("docs/bad-days/machine-lost.md");
+      const bindings = new Bindings(page);
+      for (const { text, exitCode, prints } of readPage(page)) {
+        const printed = await type(text, exitCode);
+        expect(prints && bindings.firstMissing(prints, printed), printed.join("\n")).toBeNull();
+      }
+      expect((await type("aether setting show motto --endpoint epsilon:7400")).join("\n")).toContain("kept");
+    });
+
+    it("a node that is shut down keeps its disk", async () => {
+      await type("aether node drain n2");
+      expect((await type("aether node shutdown n2 2>&1")).join("\n")).toContain("aether host clean delta");
+      expect(await lab.on("delta", "ls /var/lib/aether/data")).toContain("identity.json");
+    });
+
+    it("the disk of the last machine is recovered as docs/bad-days/machine-lost.md says", async () => {
+      await type("aether setting set motto newest && aether cluster stop");
+      await lab.on("alpha", ": >/home/admin/.bashrc");
+      const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/bad-days/machine-lost.md")) ?? [];
+      try {
+        for (const line of lines.split("\n")) await type(line.replace(" --lost n2", ""));
+        await type("git --git-dir rescued.git grep newest HEAD");
+      } finally {
+        await shell.run(`AETHER_HOME=$PWD/rescue '${lab.bin}/aether' cluster destroy --yes`);
+      }
+    });
+
+    it("the README's last line leaves the machines as they were, also one that the records have as spare", async () => {
+      await type("echo [] >${AETHER_HOME:-~/.aether}/clusters/production/installations.json");
+      await type(readme.at(-1) ?? "");
+      expect(await systems()).toEqual(before);
+    });
+  },
+);

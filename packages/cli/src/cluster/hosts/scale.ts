@@ -1,0 +1,55 @@
+/** The part of `aether cluster scale` that installs on hosts and removes from them. */
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { viewCluster } from "../../base/members/members.ts";
+import type { NodeProvisioner, Scaling } from "../provision/scaling.ts";
+import type { NodeAnswer } from "../../base/context/api.ts";
+import { followNode } from "../../base/members/row.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { HostsCluster } from "./hosts-cluster.ts";
+import { nodeOn } from "./placement.ts";
+
+/** Chooses and checks the hosts that `size` needs, before the cluster is told of it. `present`: the nodes that have not left. */
+export async function prepareScale(
+  s: Scaling,
+  call: Invocation,
+  size: number,
+  present: readonly NodeAnswer[],
+): Promise<NodeProvisioner> {
+  const { connection, shell, withinMs, say } = s;
+  const cluster = await HostsCluster.open(connection.context.cluster.name, shell, say);
+  const rowOf = (name: string): NodeAnswer | undefined => present.find((row) => row.name === name);
+  for (const { name } of cluster.nodes) if (rowOf(name) === undefined) await cluster.release(name);
+  const staying = cluster.nodes.filter(({ name }) => rowOf(name)?.duty !== "shutting-down");
+  if (size > staying.length) await cluster.refuseOutdated(connection.api);
+  // An interrupted run has used some of them already.
+  const named = (await cluster.unused(call.texts("host"))).filter(
+    (host) => !staying.some((node) => cluster.hostOf(node) === host),
+  );
+  const hosts: Host[] = [...(await cluster.choose(Math.max(0, size - staying.length), named))];
+  if (hosts.length > 0) {
+    const { members } = await viewCluster(connection, shell.home);
+    await cluster.check(
+      hosts,
+      members.filter(({ answers }) => answers).map(({ name }) => name),
+      call.texts("ignore-check"),
+    );
+  }
+  return {
+    remove: (name) => cluster.release(name),
+    add: async (row) => {
+      const { name } = row;
+      let node = cluster.nodes.find((one) => one.name === name);
+      if (node === undefined) {
+        const host = hosts.shift();
+        if (host === undefined) throw new Error(`no host was chosen for ${name}`);
+        // A member number is never reused, so neither is the join token of an earlier node of this name.
+        node = nodeOn(host, row, row.member);
+        await cluster.place(node, host);
+      }
+      if (row.address === null) await cluster.bringUp(node, withinMs);
+      await followNode({ api: connection.api, name, what: `${name} is on duty`, withinMs, say }, (now) =>
+        now?.duty === "on-duty" ? { ready: null } : { waiting: `${name} is joining` },
+      );
+    },
+  };
+}

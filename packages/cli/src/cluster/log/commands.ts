@@ -1,0 +1,62 @@
+/** `aether events`, `history` and `audit …`, as data. */
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { from, tableAndJson } from "../../base/terminal/flags.ts";
+import { stale } from "../../base/terminal/stale.ts";
+
+export const logCommands: readonly CommandSpec[] = [
+  {
+    path: ["events"],
+    summary: "Show what happened, entry by entry",
+    examples: [
+      { line: "aether events", about: "all that the log holds" },
+      { line: "aether events --follow", about: "what comes from now on" },
+      { line: "aether events --last 20 --follow", about: "the newest 20, then what comes" },
+      { line: "aether events --since 10m --for node/n2", about: "ten minutes of one thing" },
+      { line: "aether events --from-index 1 --for node/n2 -o json", about: "one entry a line, about one thing" },
+    ],
+    args: [],
+    flags: [
+      from,
+      { name: "last", kind: "integer", placeholder: "N", about: "begin with the newest N entries" },
+      { name: "since", kind: "text", placeholder: "TIME", about: "begin at a time: 10m, 2d, '2026-11-21 12:00' (UTC)" },
+      { name: "follow", short: "f", kind: "switch", about: "go on as entries commit, until Ctrl-C" },
+      { name: "for", kind: "text", placeholder: "THING", about: "only about this thing, node/n2", completion: "thing" },
+      { name: "limit", kind: "integer", placeholder: "N", about: "at most so many entries, the oldest first" },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./events.ts"),
+  },
+  {
+    path: ["history"],
+    summary: "Show all that happened to one thing",
+    examples: [
+      { line: "aether history node/n2", about: "its whole life" },
+      { line: "aether history setting/cpu_warning -o json", about: "one entry a line" },
+    ],
+    args: [{ name: "thing", about: "NOUN/ID: node/n2, setting/cpu_warning, cluster/local", completion: "thing" }],
+    flags: [
+      from,
+      { name: "limit", kind: "integer", placeholder: "N", about: "at most so many entries, the oldest first" },
+      stale,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./history.ts"),
+  },
+  {
+    path: ["audit", "verify"],
+    summary: "Prove that the log is unbroken and was signed by members",
+    about: "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA.",
+    examples: [
+      { line: "aether audit verify", about: "everything that is still held" },
+      { line: "aether audit verify --from-index 1 --to-index 500 --member n2", about: "a range, as one member holds it" },
+    ],
+    args: [],
+    flags: [
+      from,
+      { name: "to-index", aliases: ["to"], kind: "integer", placeholder: "INDEX", about: "last index wanted" },
+      { name: "member", kind: "text", placeholder: "NODE", about: "ask this member for its copy", completion: "node" },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./audit.ts"),
+  },
+];

@@ -1,0 +1,118 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Api, EntryAnswer } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { parseMoment } from "../../base/terminal/moment.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { followFrom, heldSpan, readSpan, startOfLast, startOfTime, type Reading, type Span } from "./feed.ts";
+import { renderEntry } from "./render.ts";
+import { notHeld, parseThing, storedThing } from "./thing.ts";
+
+interface Query {
+  readonly from: number | undefined;
+  readonly sinceMs: number | undefined;
+  readonly last: number | undefined;
+  readonly thing: string | undefined;
+  readonly follow: boolean;
+}
+
+/** Printed before the command waits for whoever reads its output. */
+const aheadChars = 64 * 1024;
+
+/** `aether events`: what is held, from an index or a time, about one thing, or as it comes. With -o json one entry a line. */
+export const run: Run = async (call, shell) => {
+  const query = queryOf(call);
+  const connection = await connect(call, shell);
+  try {
+    const thing = query.thing === undefined ? undefined : await storedThing(connection.api, query.thing, shell);
+    if (call.integer("limit") !== 0) await show(connection.api, { ...query, thing }, printer(call, shell, thing), shell);
+    return exit.done;
+  } catch (error) {
+    const first = error instanceof Failure && error.reason === "compacted" ? /from=(\d+)/.exec(error.hint)?.[1] : undefined;
+    if (!(error instanceof Failure) || first === undefined) throw error;
+    throw new Failure(error.code, error.message, `go on after the gap: ${commandFrom(query, Number(first))}`, error.reason);
+  } finally {
+    connection.close();
+  }
+};
+
+export async function show(api: Api, query: Query, onEntry: Reading["onEntry"], shell: Shell): Promise<void> {
+  const onGap = (first: number): void => shell.err(`note: ${notHeld(first)}\n`);
+  let isEmpty = true;
+  const reading: Reading = {
+    thing: query.thing,
+    onGap,
+    onEntry: (entry) => {
+      isEmpty = false;
+      return onEntry(entry);
+    },
+  };
+  // The start is fixed here: whatever happens to a connection later, every entry from there on is asked for.
+  const held = await heldSpan(api);
+  const start = await startOf(api, held, query);
+  if (start === null && held.from > 1) onGap(held.from);
+  const next = await readSpan(api, { from: start ?? held.from, to: held.to }, reading);
+  // The feed is silent about a mistyped noun; the history names it.
+  if (isEmpty && query.thing !== undefined) await warnOfNoun(api, parseThing(query.thing).noun, shell);
+  if (next === null || (!query.follow && next > held.to)) return;
+  if (!query.follow) {
+    const message = `the connection broke, and the member that took over has not reached index ${next} of ${held.to}`;
+    throw new Failure(exit.notReady, message, `for the rest: ${commandFrom(query, next)}`);
+  }
+  await followFrom(api, next, reading, {
+    connected: (endpoint, from, again) =>
+      shell.err(`${again ? "reconnected; " : ""}following from index ${from} at ${endpoint}\n`),
+    resume: (from) => `when the cluster is back: ${commandFrom(query, from)}`,
+  });
+}
+
+async function warnOfNoun(api: Api, noun: string, shell: Shell): Promise<void> {
+  await api.call("GET", `${apiPaths.log.history(noun, "-")}?limit=1&consistency=stale`).catch((error: unknown) => {
+    if (error instanceof Failure && error.message.includes("no noun")) shell.err(`note: ${error.message}; ${error.hint}\n`);
+  });
+}
+
+/** The latest start that a flag names. Null when more is wanted than the log holds. */
+async function startOf(api: Api, held: Span, { from, sinceMs, last, thing, follow }: Query): Promise<number | null> {
+  if (follow && (from ?? sinceMs ?? last) === undefined) return held.to + 1;
+  let start = from ?? null;
+  const rest = (): Span => ({ from: Math.max(held.from, start ?? 0), to: held.to });
+  if (sinceMs !== undefined) {
+    const index = await startOfTime(api, rest(), sinceMs);
+    if (index > held.from) start = index;
+  }
+  return last === undefined ? start : ((await startOfLast(api, rest(), last, thing)) ?? start);
+}
+
+function queryOf(call: Invocation): Query {
+  const [thing, since, from] = [call.text("for"), call.text("since"), call.integer("from-index")];
+  if (thing !== undefined) parseThing(thing);
+  const sinceMs = since === undefined ? undefined : parseMoment(since, Date.now(), "start");
+  if (sinceMs === null)
+    throw usage(`--since ${JSON.stringify(since)} is not a time`, "for example --since 10m, or --since '2026-11-21 12:00' (UTC)");
+  return { from: from === 0 ? undefined : from, sinceMs, last: call.integer("last"), thing, follow: call.switched("follow") };
+}
+
+function printer(call: Invocation, shell: Shell, thing: string | undefined): Reading["onEntry"] {
+  let left = call.integer("limit") ?? Number.MAX_SAFE_INTEGER;
+  let ahead = 0;
+  return async (entry) => {
+    const text = call.output === "json" ? `${JSON.stringify(shapeOf(entry))}\n` : renderEntry(entry, shell.paint, thing);
+    shell.out(text);
+    ahead += text.length;
+    if (ahead > aheadChars) {
+      ahead = 0;
+      await shell.drained();
+    }
+    return --left > 0;
+  };
+}
+
+/** The part of an entry that is a contract; what else the server says goes along. */
+const shapeOf = ({ index, at, actor, events, ...rest }: EntryAnswer): object => ({ index, at, actor, events, ...rest });
+
+const commandFrom = ({ thing, follow }: Query, from: number): string =>
+  [`aether events --from-index ${from}`, ...(thing === undefined ? [] : ["--for", thing]), ...(follow ? ["--follow"] : [])].join(
+    " ",
+  );

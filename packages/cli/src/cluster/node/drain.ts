@@ -1,0 +1,98 @@
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import { connect } from "../../base/context/connection.ts";
+import { requireLevel } from "../../base/context/require-level.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Api, NodeAnswer } from "../../base/context/api.ts";
+import { askDuty, followNode } from "../../base/members/row.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+import { Evacuation } from "../../base/placement/evacuation.ts";
+
+const followMs = 60_000;
+
+/** `aether node drain NODE`: on duty → draining → decommissioned. A node that is drained already is done. */
+export const run: Run = async (call, shell) => {
+  const connection = await connect(call, shell);
+  const name = await nodeNamed(connection.api, call.arg("node"));
+  const progress = follow(shell);
+  const detached = call.switched("detach");
+  const evacuation = new Evacuation(connection.api, name, progress.tell);
+  const duty = await drain(connection.api, name, {
+    reason: call.text("reason") ?? "",
+    deadlineMs: call.duration("deadline"),
+    detached,
+    withinMs: call.duration("timeout") ?? followMs,
+    say: (text) => progress.say(text),
+    evacuation,
+    patient: call.duration("timeout") === undefined,
+  });
+  connection.close();
+  progress.end();
+  if (evacuation.volumes.size > 0)
+    shell.err(
+      `note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it, and needs --force\n`,
+    );
+  const next =
+    duty === "decommissioned"
+      ? `${name} is drained; next: aether node shutdown ${name}, or undrain`
+      : `${name} is ${dutyWord(duty)}`;
+  printResult(call, shell, { name, duty }, next);
+  return exit.done;
+};
+
+export interface DrainOptions {
+  readonly reason: string;
+  /** What still runs then is stopped. */
+  readonly deadlineMs?: number | undefined;
+  readonly detached: boolean;
+  readonly withinMs: number;
+  readonly say: (text: string) => void;
+  /** Tells of the instances that leave. */
+  readonly evacuation?: Evacuation;
+  /** Time does not count while an instance starts, stops or runs to its end. */
+  readonly patient?: boolean;
+}
+
+/** Resolves with the duty reached: decommissioned, or draining when detached. */
+export async function drain(api: Api, name: string, options: DrainOptions): Promise<string> {
+  const { reason, deadlineMs } = options;
+  if (deadlineMs !== undefined) await requireLevel(api, 6, "--deadline");
+  if (!options.detached) await options.evacuation?.begin();
+  await askDuty(api, name, "drain", { reason, deadlineMs });
+  if (options.detached) return "draining";
+  const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, say: options.say };
+  return followNode(wait, async (node) => {
+    if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether history node/${name}`);
+    if (node.duty === "draining") refuseSilentAgent(node);
+    if (node.duty === "decommissioned" || node.duty === "draining") {
+      const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : "";
+      const left = await options.evacuation?.look();
+      if (left !== undefined) {
+        const advanced = left.advanced || ((left.busy || node.agent?.deadline !== undefined) && options.patient === true);
+        return { waiting: `${name} is draining${why}: ${left.text}`, advanced };
+      }
+      return node.duty === "draining" ? { waiting: `${name} is draining${why}` } : { ready: node.duty };
+    }
+    throw new Failure(
+      exit.rejected,
+      `${name} is ${dutyWord(node.duty)}: someone cancelled the drain`,
+      `aether history node/${name}`,
+    );
+  });
+}
+
+/** Only the agent can say that nothing runs on it any more. */
+function refuseSilentAgent({ name, member, agent }: NodeAnswer): void {
+  if (agent === undefined || (member !== 0 && (agent.revoked || (agent.running ?? 0) === 0))) return;
+  if (agent.revoked)
+    throw new Failure(exit.rejected, `${name} was revoked during its drain`, `to remove it: aether node shutdown ${name}`);
+  if (agent.contact !== "lost") return;
+  const remove = member === 0 ? `aether node shutdown ${name} --force --reason gone` : `aether node revoke ${name}`;
+  throw new Failure(
+    exit.rejected,
+    `the agent of ${name} is lost, and the drain cannot complete until it returns`,
+    `if it is gone for good: ${remove}`,
+  );
+}

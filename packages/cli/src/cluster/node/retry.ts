@@ -1,0 +1,25 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
+import { randomUUID } from "node:crypto";
+import type { Written } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+
+/** `aether node retry NODE`. */
+export const run: Run = async (call, shell) => {
+  const connection = await connect(call, shell);
+  const name = await nodeNamed(connection.api, call.arg("node"));
+  const body = RetryInstance.of(name, {});
+  const { index, changed } = await connection.api.call<Written>("POST", apiPaths.cluster.command, {
+    body,
+    idempotencyKey: randomUUID(),
+  });
+  connection.close();
+  const text = changed
+    ? `the leader tries again to make a machine for ${name}`
+    : `${name} waits for nobody: nothing to try again`;
+  shell.out(call.output === "json" ? `${JSON.stringify({ name, changed, index })}\n` : `${text}\n`);
+  return exit.done;
+};

@@ -1,0 +1,51 @@
+import { randomUUID } from "node:crypto";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
+import type { Api, InstancesAnswer, NodeAnswer, Written } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { membersBehind } from "../../base/members/behind.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import { withAgents } from "../../base/nodes/with-agents.ts";
+
+/** `aether node revoke NODE`: done when the entry is committed; says which members were not seen to apply it. */
+export const run: Run = (call, shell) =>
+  withAgents(call, shell, async (connection) => {
+    const name = await nodeNamed(connection.api, call.arg("node"));
+    await confirmRevocation(connection.api, shell, name, call.switched("yes"));
+    const options = { body: { reason: call.text("reason") }, idempotencyKey: randomUUID() };
+    const { index, changed } = await connection.api.call<Written>("POST", apiPaths.agents.revoke(name), options);
+    const pending = await membersBehind(connection, shell.home, index);
+    const what = changed ? `revoked the agent of ${name} at index ${index}` : `the agent of ${name} was revoked already`;
+    const where = pending.length === 0 ? "every member refuses its key" : `not confirmed by ${pending.join(", ")}`;
+    printResult(call, shell, { name, index, changed, pending }, `${what}; ${where}`);
+    if (pending.length > 0) shell.err("note: a member that is down or cut off learns of it when it catches up\n");
+    return exit.done;
+  });
+
+/** Without a terminal only the loss of a cloud machine or a volume needs --yes. */
+export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean): Promise<void> {
+  const { agent } = await api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
+  if (agent == null || agent.revoked) return;
+  const { items } = await allItems(api, volumesRoute, {});
+  const held = items.filter(
+    ({ node, replication, driver, deleting }) => [node, replication?.node].includes(name) && !isShared(driver) && !deleting,
+  );
+  const data = held[0] === undefined ? "" : `the data of ${held[0].id}${held.length > 1 ? ` and ${held.length - 1} more` : ""}`;
+  if (agent.managed && (await hasMachine(api, name)))
+    await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk${data && `, with ${data}`}`, name, yes);
+  else if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
+  else if (shell.inIsTerminal)
+    await confirmByName(shell, `revoking ${name} cannot be undone: its box needs a new token`, name, yes);
+}
+
+async function hasMachine(api: Api, name: string): Promise<boolean> {
+  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
+  return instances.some(({ node, agent, state }) => node === name && agent !== undefined && mayLive(state));
+}

@@ -1,0 +1,88 @@
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import type { NodeAnswer } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import { readFence, readLevels } from "../../fencing/fence/api.ts";
+import { levelsFacts, nextText, stateText } from "../../fencing/fence/text.ts";
+import { newestEntries } from "../../base/history/newest-entries.ts";
+import { renderEntry } from "../log/render.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+import { readNode } from "../../base/members/row.ts";
+import { orNull, readCarried } from "../../base/placement/read.ts";
+import { instanceColumns } from "../../base/placement/text.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { renderTable } from "../../base/terminal/table.ts";
+import { contactText, dutyText } from "./columns.ts";
+import { labelsText, limitsText } from "../../base/nodes/profile.ts";
+import { withRoles } from "../../base/nodes/roster.ts";
+
+const eventsShown = 10;
+
+/** `aether node show NODE`. */
+export const run: Run = async (call, shell) => {
+  const connection = await connect(call, shell);
+  const name = await nodeNamed(connection.api, call.arg("node"));
+  const node = withRoles(await readNode(connection.api, name));
+  const histories = node.roles.map(async (role) => {
+    const noun = role === "member" ? "node" : role;
+    return (await newestEntries(connection.api, noun, name)).map((entry) => ({ entry, thing: `${noun}/${name}` }));
+  });
+  const history = (await Promise.all(histories)).flat().toSorted((a, b) => a.entry.index - b.entry.index);
+  const { instances, reserved } = (node.agent && (await orNull(readCarried(connection.api, name)))) ?? {};
+  const [fence, fencing] = (await orNull(Promise.all([readFence(connection.api, name), readLevels(connection.api, name)]))) ?? [];
+  connection.close();
+  if (call.output === "json") {
+    shell.out(
+      `${JSON.stringify({ ...node, instances, reserved, fence, fencing, entries: history.map(({ entry }) => entry) })}\n`,
+    );
+    return exit.done;
+  }
+  const facts = {
+    ...factsOf(node),
+    ...(fencing && levelsFacts(fencing)),
+    ...(fence && fence.waitsFor !== null && { fence: stateText(fence), next: nextText(fence) }),
+  };
+  for (const [key, value] of Object.entries(facts)) if (value !== "") shell.out(`${key.padEnd(10)}${printable(value)}\n`);
+  if (reserved !== undefined) shell.out(`reserved  ${limitsText(reserved)}\n`);
+  const columns = instanceColumns(shell.paint).filter(({ title }) => title !== "NODE");
+  if (instances !== undefined && instances.length > 0) shell.out(`\n${renderTable(columns, instances, false, shell.columns)}`);
+  shell.out("\n");
+  for (const { entry, thing } of history.slice(-eventsShown)) shell.out(renderEntry(entry, shell.paint, thing));
+  return exit.done;
+};
+
+/** An empty value has no line. */
+const factsOf = (node: NodeAnswer): Record<string, string> => ({
+  node: node.name,
+  roles: node.roles.join(", "),
+  member: node.member === 0 ? "" : String(node.member),
+  address: node.address ?? "-",
+  duty: dutyText(node),
+  contact: contactText(node),
+  reason: node.reason === "" ? "-" : node.reason,
+  deadline: node.agent?.deadline === undefined ? "" : momentText(node.agent.deadline),
+  ...(node.agent && agentFacts(node.agent, node.duty)),
+  version: `${node.version}, of index ${node.index}`,
+});
+
+function agentFacts(agent: NonNullable<NodeAnswer["agent"]>, duty: NodeAnswer["duty"]): Record<string, string> {
+  const silent = agent.joined ? "has not reported" : "has not joined";
+  const about = [
+    agent.version === null ? silent : `release ${agent.version}, feature level ${agent.level}`,
+    agent.duty === duty ? [] : dutyWord(agent.duty),
+    agent.managed ? "made by the cluster's provider" : [],
+  ];
+  return {
+    agent: about.flat().join(", "),
+    token: agent.token ?? "",
+    class: agent.class,
+    pool: agent.pool,
+    labels: labelsText(agent.labels),
+    limits: limitsText(agent.limits),
+    running: String(agent.running ?? ""),
+    strays: agent.strays.join(", "),
+    refused: agent.refused.length === 0 ? "" : `${agent.refused.join(", ")}: upgrade the agent`,
+  };
+}

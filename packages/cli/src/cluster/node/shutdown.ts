@@ -1,0 +1,208 @@
+import { seconds } from "effect/Duration";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
+import { contextFor } from "../provision/identity.ts";
+import { caFile } from "../../base/pki/pki.ts";
+import { localProvider, withClusterLock } from "../../base/provider/local-cluster.ts";
+import { provider } from "../../base/provider/provider-call.ts";
+import type { Api, HistoryAnswer, NodeAnswer, Written } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import { saveContext } from "../../base/context/contexts.ts";
+import { readFence } from "../../fencing/fence/api.ts";
+import { some } from "../../fencing/fence/text.ts";
+import { Evacuation } from "../../base/placement/evacuation.ts";
+import { drain } from "./drain.ts";
+import { orNull } from "../../base/placement/read.ts";
+import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { askDuty, findNode, followNode } from "../../base/members/row.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+import { deleteLocalAgent } from "../provision/local-agents.ts";
+
+const followMs = 60_000;
+const endsWithin = seconds(15);
+
+/** `aether node shutdown NODE`: out of the membership, process ended. A data folder here or on a host stays for whoever wants to look. */
+export const run: Run = async (call, shell) => {
+  const reason = call.text("reason") ?? "";
+  if (call.switched("force") && reason === "" && !shell.inIsTerminal)
+    throw usage("--force needs --reason TEXT", "it is written into the log, for whoever asks later why");
+  const deadlineMs = call.duration("deadline");
+  if (deadlineMs !== undefined && call.switched("detach"))
+    throw usage("a shutdown has to wait for its drain", "first: aether node drain NODE --deadline TIME --detach");
+  const connection = await connect(call, shell);
+  const name = await nodeNamed(connection.api, call.arg("node"));
+  const progress = follow(shell);
+  const options = { reason, withinMs: call.duration("timeout") ?? followMs, say: (text: string) => progress.say(text) };
+  if (deadlineMs !== undefined) {
+    const evacuation = new Evacuation(connection.api, name, progress.tell);
+    await drain(connection.api, name, {
+      ...options,
+      deadlineMs,
+      evacuation,
+      detached: false,
+      patient: call.duration("timeout") === undefined,
+    });
+  }
+  await beginOrForce(connection.api, shell, name, { ...options, force: call.switched("force") });
+  if (call.switched("detach")) {
+    connection.close();
+    printResult(call, shell, { name, duty: "shutting-down", left: false }, `${name} is shutting down`);
+    return exit.done;
+  }
+  const node = await untilLeft(connection.api, name, options);
+  const isOwnBox = node?.member === 0 && node.agent?.managed === false;
+  const confirmed = isOwnBox ? await hasConfirmed(connection.api, node) : undefined;
+  if (call.switched("force")) await noteSingletons(connection.api, name, progress.tell);
+  connection.close();
+  if (!isOwnBox) await releaseLocal(shell, connection.context.cluster.name, name, options.say);
+  progress.end();
+  const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
+  printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
+  return exit.done;
+};
+
+export interface ShutdownOptions {
+  readonly force: boolean;
+  readonly reason: string;
+  readonly withinMs: number;
+  readonly say: (text: string) => void;
+}
+
+async function beginShutdown(api: Api, name: string, options: ShutdownOptions): Promise<Written> {
+  if (!options.force) await refuseLastCopies(api, name);
+  return askDuty(api, name, "shutdown", { force: options.force, reason: options.reason });
+}
+
+/** The log does not say who holds an artifact's bytes, so no rule can check this. Earlier releases lack the route. */
+async function refuseLastCopies(api: Api, name: string): Promise<void> {
+  const last = await api
+    .call<{ readonly digests: readonly string[] }>("GET", apiPaths.artifacts.onlyOn(name))
+    .catch((error: unknown) => {
+      if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
+    });
+  const [first] = last?.digests.map(shortDigest) ?? [];
+  if (first === undefined) return;
+  const hint = `run this again when another member has fetched it; see: aether artifact show ${first}`;
+  throw new Failure(exit.rejected, `only ${name} holds artifact ${first}`, hint);
+}
+
+/** On a terminal a refusal that force overrides is a question: whether, and why. */
+async function beginOrForce(api: Api, shell: Shell, name: string, options: ShutdownOptions): Promise<void> {
+  if (!options.force) {
+    try {
+      return void (await beginShutdown(api, name, options));
+    } catch (error) {
+      const canForce = error instanceof Failure && forcible.some((reason) => reason === error.reason);
+      if (!canForce || !shell.inIsTerminal) throw error;
+      shell.err(`${error.message}\n`);
+      await confirm(shell, `Force it: ${name} leaves the cluster as it is, and what only it holds is lost`, false);
+    }
+  }
+  const reason = options.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : options.reason;
+  if (reason === "") throw usage("a forced shutdown needs a reason: nothing was changed", "give one, or --reason TEXT");
+  await beginShutdown(api, name, { ...options, force: true, reason });
+}
+
+const forcible = ["illegal_transition", "quorum_at_risk"] as const;
+
+/** Resolves when the node is out of the membership. */
+export async function shutDown(api: Api, name: string, options: ShutdownOptions): Promise<void> {
+  try {
+    await beginShutdown(api, name, options);
+  } catch (error) {
+    // An earlier run that was broken off may have come to its end since this one looked.
+    const node = error instanceof Failure && error.reason === "illegal_transition" ? await findNode(api, name) : undefined;
+    if (node === undefined || (node !== null && !node.left)) throw error;
+    return;
+  }
+  await untilLeft(api, name, options);
+}
+
+function untilLeft(api: Api, name: string, options: Pick<ShutdownOptions, "withinMs" | "say">): Promise<NodeAnswer | null> {
+  const wait = { api, name, what: `${name} has left the cluster`, withinMs: options.withinMs, say: options.say };
+  return followNode(wait, (node) =>
+    node === null || node.left
+      ? { ready: node }
+      : { waiting: `${name} is ${node.member === 0 ? "stopping its work" : "leaving the membership"}` },
+  );
+}
+
+/** Leaving the cluster proves nothing about the box. */
+async function noteSingletons(api: Api, name: string, tell: (line: string) => void): Promise<void> {
+  const fence = await orNull(readFence(api, name));
+  if (fence === null || fence.instances.length === 0) return;
+  tell(`note: waiting for a proof that ${name} is off: ${some(fence.instances)}; see: aether fence show ${name}`);
+}
+
+/** Whether an agent that has left said itself that nothing runs on it. */
+async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<boolean> {
+  const { entries } = await api.call<HistoryAnswer>("GET", `${apiPaths.log.history("agent", name)}?from=${index}&limit=1`);
+  return entries.some(({ events }) => events.some((event) => "confirmed" in event && event.confirmed === true));
+}
+
+/** What this computer keeps of a node that has left; nothing where the cluster is not managed from here. */
+async function releaseLocal(shell: Shell, cluster: string, name: string, say: (text: string) => void): Promise<void> {
+  const { home } = shell;
+  const journal = await readJournal(clusterFolder(home, cluster).journal);
+  // In a cloud the leader removes the machine of a node that has left.
+  if (journal === null || journal.cloud !== undefined) return;
+  const folder = clusterFolder(home, cluster, journal.settings.dataDir);
+  await withClusterLock(folder, `release ${name}`, async () => {
+    if (journal.hosts === undefined) return void (await releaseNode(home, folder, journal, name, "stop", say));
+    const { HostsCluster } = await import("../hosts/hosts-cluster.ts");
+    await (await HostsCluster.open(cluster, shell, say)).retire(name);
+  });
+}
+
+/**
+ * The process of a node that has left ends by itself, and is stopped if it does not; journal and context forget the node, and
+ * with "delete" its instance and data go too. The caller holds the cluster's lock; resolves with the journal as written.
+ */
+export async function releaseNode(
+  home: string,
+  folder: ClusterFolder,
+  journal: Journal,
+  name: string,
+  then: "stop" | "delete",
+  say: (text: string) => void,
+): Promise<Journal> {
+  const cloud = localProvider(journal.name, folder);
+  const instances = await provider(cloud.compute.list(clusterLabels(journal.name)));
+  const instance = instances.find((candidate) => candidate.name === name);
+  if (instance !== undefined) {
+    say(`waiting for the process of ${name} to end`);
+    if (instance.state === "running")
+      await endsByItself(() => provider(cloud.compute.awaitState(instance.id, ["failed"], endsWithin)));
+    await provider(cloud.compute.power(instance.id, "stop-graceful"));
+    if (then === "delete") await provider(cloud.compute.delete(instance.id));
+  }
+  await deleteLocalAgent(journal.name, folder, name);
+  return forget(home, folder, journal, name);
+}
+
+/** A daemon that has left ends by itself; one that does not is stopped like any other. */
+async function endsByItself(wait: () => Promise<unknown>): Promise<void> {
+  try {
+    await wait();
+  } catch (error) {
+    if (!(error instanceof Failure && error.code === exit.notReady)) throw error;
+  }
+}
+
+async function forget(home: string, folder: ClusterFolder, journal: Journal, name: string): Promise<Journal> {
+  if (journal.identity === null) return journal;
+  const { clusterId } = journal.identity;
+  const nodes = journal.identity.nodes.filter((node) => node.name !== name);
+  const next: Journal = { ...journal, identity: { clusterId, nodes } };
+  await writeJournal(folder.journal, next);
+  await saveContext(home, contextFor(next, { folder: folder.pki, caFile: caFile(folder.pki), clusterId }), false);
+  return next;
+}

@@ -1,0 +1,17 @@
+import { connect } from "../../base/context/connection.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { askDuty } from "../../base/members/row.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+
+/** `aether node undrain NODE`. */
+export const run: Run = async (call, shell) => {
+  const connection = await connect(call, shell);
+  const name = await nodeNamed(connection.api, call.arg("node"));
+  const { index, version } = await askDuty(connection.api, name, "undrain", {});
+  connection.close();
+  shell.out(
+    call.output === "json" ? `${JSON.stringify({ name, duty: "on-duty", index, version })}\n` : `${name} is on duty again\n`,
+  );
+  return exit.done;
+};

@@ -1,0 +1,121 @@
+/** What every provider asks of the cluster when it makes and removes agents. */
+import { randomUUID } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { DrainAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/holdings";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
+import type { ClusterAnswer, Written } from "../../base/context/api.ts";
+import { sideBySide } from "../../base/provider/side-by-side.ts";
+import { exit, Failure, refused } from "../../base/terminal/failure.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import type { Scaling } from "./scaling.ts";
+
+export type AgentWork = Pick<Scaling, "connection" | "withinMs" | "say">;
+
+/** A provider's part of `aether cluster scale --agents`. */
+export interface AgentProvisioner {
+  /** Removes what is left of agents that have left, also of those of an earlier run. */
+  removeLeft(): Promise<void>;
+  /** Resolves when these expected agents are on duty. */
+  add(names: readonly string[]): Promise<void>;
+}
+
+export function refuseWithoutAgents({ name, featureLevel }: ClusterAnswer): void {
+  if (featureLevel >= agentLevelFirst) return;
+  const message = `agents need feature level ${agentLevelFirst}, and ${name} is at ${featureLevel}`;
+  throw new Failure(exit.rejected, message, "aether cluster upgrade, then: aether cluster upgrade --finalize");
+}
+
+/** The provider's agents and those of members, by name; without those that have left. */
+export async function readAgents({ connection: { api }, withinMs }: AgentWork): Promise<ReadonlyMap<string, ManagedAgent>> {
+  const { agents } = await api.call<typeof ManagedAgentsAnswer.Type>("GET", apiPaths.managedAgents.list, { timeoutMs: withinMs });
+  return new Map(agents.map((row) => [row.name, row]));
+}
+
+export const submitCommand = ({ connection: { api }, withinMs }: AgentWork, body: Command): Promise<Written> =>
+  api.call<Written>("POST", apiPaths.cluster.command, { body, idempotencyKey: randomUUID(), timeoutMs: withinMs });
+
+/** For one join under this name, within an hour. */
+export async function tokenFor(w: AgentWork, name: string): Promise<string> {
+  const { cluster, ca } = w.connection.context;
+  const { text, hash } = makeToken(cluster.id, await readFile(ca, "utf8"));
+  await submitCommand(w, CreateAgentToken.of(tokenIdOf(hash), { hash, name }));
+  return text;
+}
+
+const namedMax = 8;
+export const someNames = (names: readonly string[]): string =>
+  names.slice(0, namedMax).join(", ") + (names.length > namedMax ? ` and ${names.length - namedMax} more` : "");
+
+/** Until `pending` is empty. The time to wait begins anew whenever it has become shorter. An election is waited out. */
+export async function untilNone(
+  w: AgentWork,
+  what: string,
+  hint: string,
+  pending: () => Promise<readonly string[]>,
+): Promise<void> {
+  let fewest = Infinity;
+  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, say: w.say, hint }, async () => {
+    try {
+      const left = await pending();
+      const advanced = left.length < fewest;
+      fewest = Math.min(fewest, left.length);
+      return left.length === 0 ? { ready: null } : { waiting: `waiting for ${someNames(left)}`, advanced };
+    } catch (error) {
+      if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
+      throw error;
+    }
+  });
+}
+
+/** Those of `names` that have not joined, or are out of contact. */
+export async function absentAgents(w: AgentWork, names: readonly string[]): Promise<readonly string[]> {
+  const rows = await readAgents(w);
+  return names.filter((name) => {
+    const row = rows.get(name);
+    return row?.standing !== "active" || row.duty === "joining" || row.contact !== "reachable";
+  });
+}
+
+/** Drains them and shuts them down; resolves when they have left. One that is lost cannot drain, and is forced. */
+export async function retireAgents(w: AgentWork, names: readonly string[], reason: string): Promise<void> {
+  if (names.length === 0) return;
+  const hint =
+    "`aether workload list` shows what waits for a node; run this again, or skip the drain: aether node shutdown NODE --force --reason TEXT";
+  await untilNone(w, "the agents have left", hint, async () => {
+    const rows = await readAgents(w);
+    const present = names.flatMap((name) => rows.get(name) ?? []);
+    present.forEach(refuseLoss);
+    await sideBySide(
+      present.flatMap((row) => stepOut(row, reason)),
+      (command) => submitCommand(w, command).catch(ignoreOvertaken),
+    );
+    return present.map(({ name, duty }) => `${name} to ${duty === "on-duty" || duty === "draining" ? "drain" : "leave"}`);
+  });
+}
+
+/** Throws if removing its node would delete a volume, or could let a singleton run twice. */
+export function refuseLoss(agent: ManagedAgent | undefined): void {
+  if (agent?.standing !== "active" || agent.duty === "shutting-down") return;
+  const { name, volumes, contact, hasSingleton } = agent;
+  const refusal = volumeRefusal(name, volumes) ?? (contact === "lost" && hasSingleton ? singletonRefusal(name) : null);
+  if (refusal !== null) throw refused(refusal);
+}
+
+function stepOut({ name, standing, duty, contact }: ManagedAgent, reason: string): readonly Command[] {
+  if (duty === "shutting-down") return [];
+  const canDrain = standing === "active" && duty !== "joining" && contact !== "lost";
+  if (!canDrain || duty === "decommissioned") return [ShutDownAgent.of(name, { force: !canDrain, reason })];
+  return duty === "on-duty" ? [DrainAgent.of(name, { reason })] : [];
+}
+
+/** The agent's row has moved on since it was read. */
+export function ignoreOvertaken(error: unknown): void {
+  if (!(error instanceof Failure) || (error.reason !== "not_found" && error.reason !== "illegal_transition")) throw error;
+}

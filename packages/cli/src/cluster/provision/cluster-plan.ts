@@ -1,0 +1,197 @@
+/** Steps 1 and 2: the cluster file, read and judged, and the secret that it names or does not. */
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { make as redact, type Redacted, value as reveal } from "effect/Redacted";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import {
+  parseClusterFile,
+  redactConfiguration,
+  renderConfigError,
+  type ClusterConfiguration,
+  type ClusterFileParsed,
+  type ConfigError,
+} from "@aether/core/internal/config/cluster-file";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { withMemberRoles } from "@aether/core/internal/config/member-roles";
+import { decodeToml } from "@aether/core/internal/config/toml-text";
+import type { ReferenceSources, SecretReference } from "@aether/core/internal/config/references";
+import type { KnownRemote } from "../../base/repository/place.ts";
+import { provider, providerFor } from "../../base/provider/provider-call.ts";
+import type { ClusterFolder } from "../../base/home/home.ts";
+import { readAuthorities } from "../../base/pki/authority-file.ts";
+import { keptSecret, sourcesOf } from "../../base/pki/cluster-secret.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { usage, type Failure } from "../../base/terminal/failure.ts";
+import { refuseOtherKind } from "../../base/terminal/file-kind.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readTextFile } from "../../base/terminal/text-file.ts";
+import type { Journal, NodeSettings } from "../../base/home/journal.ts";
+import type { Did } from "./steps.ts";
+
+/** What the file asks for. */
+export interface ClusterPlan {
+  readonly name: string;
+  readonly size: number;
+  /** With references in place of secrets: what may be stored. */
+  readonly configuration: unknown;
+  /** The text of every value that has references, by key, as it stands in the file. */
+  readonly references: Readonly<Record<string, string>>;
+  readonly settings: NodeSettings;
+  /** Null outside of clouds. */
+  readonly cloud: CloudSettings | null;
+  /** With provider hosts. */
+  readonly hosts?: HostsSettings | undefined;
+  /** The path of the file, and its text as it was validated. */
+  readonly file: string;
+  readonly text: string;
+}
+
+/** Whether its nodes are processes on this computer. */
+export const isLocalPlan = ({ cloud, hosts }: ClusterPlan): boolean => cloud === null && hosts === undefined;
+
+/** With the keys of `[members]` that the file leaves out, for a cluster that has this configuration. */
+export const planFor = (plan: ClusterPlan, inForce: unknown): ClusterPlan => ({
+  ...plan,
+  configuration: withMemberRoles(plan.configuration, inForce),
+});
+
+/** As {@link planFor}. A cluster is new until it has its identity. */
+export const planToBootstrap = (plan: ClusterPlan, journal: Journal | null): ClusterPlan =>
+  planFor(plan, journal?.identity ? (journal.configuration ?? null) : undefined);
+
+/** Stands in for secrets while the rest of the file is judged; it is never used for anything else. */
+const standIn = "a-secret-to-be-resolved";
+
+/** All faults of the file at once. Secrets that are missing are left to step 2 when they are all that is wrong. */
+export async function readClusterFile(file: string, shell: Shell): Promise<Did<ClusterPlan>> {
+  const text = await readText(file);
+  refuseOtherKind(file, text, "cluster file");
+  const parsed = parseClusterFile(text, sourcesOf(shell));
+  const plain =
+    "ok" in parsed
+      ? parsed
+      : parseClusterFile(text, { env: shell.env, readSecret: () => undefined, fromProvider: () => standIn });
+  if ("errors" in plain) throw invalid(file, faultsOf(parsed));
+  const plan = planOf(file, text, await withAuthorities(plain.ok));
+  return { result: plan, detail: `${plan.name}: ${counted(plan.size, "node")}, provider ${plain.ok.cloud.provider}` };
+}
+
+const faultsOf = (parsed: ClusterFileParsed): readonly ConfigError[] => ("errors" in parsed ? parsed.errors : []);
+
+const readText = (file: string): Promise<string> =>
+  readTextFile(file, { what: "the cluster file", hint: "aether cluster init writes one to begin with", decode: decodeToml });
+
+function invalid(file: string, errors: readonly ConfigError[]): Failure {
+  const lines = errors.map((error) => `  ${renderConfigError(file, error)}`);
+  const count = counted(errors.length, "fault");
+  return usage(`${count} in ${file}:\n${lines.join("\n")}`, "docs/cluster-toml.md has every key; nothing was made");
+}
+
+/** Members have another disk: what the file names of this one comes into what they get. */
+async function withAuthorities(c: ClusterConfiguration): Promise<ClusterConfiguration> {
+  const { remoteCa } = c.backup;
+  if (remoteCa === null || remoteCa.startsWith("-----BEGIN ")) return c;
+  return { ...c, backup: { ...c.backup, remoteCa: await readAuthorities(remoteCa, "[backup] remote_ca") } };
+}
+
+function planOf(file: string, text: string, c: ClusterConfiguration): ClusterPlan {
+  // Members have another current folder.
+  const backup = { ...c.backup, path: c.backup.path === null ? null : resolve(c.backup.path) };
+  return {
+    name: c.cluster.name,
+    size: c.cluster.size,
+    configuration: redactConfiguration({ ...c, backup }),
+    references: c.references,
+    settings: {
+      raft: c.raft,
+      history: c.history,
+      backup: { ...backup, remoteToken: backup.remoteToken !== null },
+      basePort: c.local.basePort,
+      dataDir: c.local.dataDir === null ? null : resolve(c.local.dataDir),
+    },
+    cloud: c.machines,
+    hosts: c.hosts && {
+      ...c.hosts,
+      inventory: c.hosts.inventory.map((host) => ({ ...host, bundle: host.bundle && resolve(host.bundle) })),
+    },
+    file,
+    text,
+  };
+}
+
+/**
+ * Keeps the token of the backups' remote for the nodes. The file's secret or, for a local cluster that names none, one of 32 random bytes
+ * made once and kept with mode 0600. In a cloud what is in neither environment nor folder is asked of the provider.
+ */
+export async function resolveSecret(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<Did<Redacted>> {
+  const parsed = parseClusterFile(plan.text, await resolvedSources(plan, folder, shell));
+  if ("errors" in parsed) throw invalid(plan.file, parsed.errors);
+  const { remoteToken } = parsed.ok.backup;
+  if (remoteToken !== null) await writeDurably(folder.backupToken, `${reveal(remoteToken)}\n`, 0o600);
+  const { clusterSecret } = parsed.ok.security;
+  // This computer makes the later nodes on hosts too, and the journal has only references.
+  if (
+    clusterSecret !== null &&
+    plan.hosts !== undefined &&
+    !("security.cluster_secret" in plan.references) &&
+    !existsSync(folder.pki)
+  )
+    await writeDurably(folder.secret, `${reveal(clusterSecret)}\n`, 0o600);
+  if (clusterSecret !== null) return { result: clusterSecret, detail: "the cluster secret is given by the file" };
+  const kept = await keptSecret(folder);
+  if (kept !== null) return { result: kept, detail: "already there: the cluster secret" };
+  const secret = randomBytes(32).toString("base64url");
+  await writeDurably(folder.secret, `${secret}\n`, 0o600);
+  return { result: redact(secret), detail: `cluster secret made, kept in ${folder.secret}` };
+}
+
+/** What the file gives, without asking a provider: null where it names none, "elsewhere" for what neither environment nor folder has. */
+export interface KnownSecrets {
+  readonly clusterSecret: Redacted | null | "elsewhere";
+  readonly backupToken: Redacted | null | "elsewhere";
+}
+
+export function knownSecrets(plan: ClusterPlan, shell: Shell): KnownSecrets {
+  const parsed = parseClusterFile(plan.text, { ...sourcesOf(shell), fromProvider: () => standIn });
+  if ("errors" in parsed) throw invalid(plan.file, parsed.errors);
+  const known = (secret: Redacted | null) => (secret !== null && reveal(secret).includes(standIn) ? "elsewhere" : secret);
+  const { security, backup } = parsed.ok;
+  return { clusterSecret: known(security.clusterSecret), backupToken: known(backup.remoteToken) };
+}
+
+/** What of the file's references is found nowhere, the provider included; all of them. */
+export async function missingSecrets(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<readonly ConfigError[]> {
+  return faultsOf(parseClusterFile(plan.text, await resolvedSources(plan, folder, shell)));
+}
+
+/** The remote that the file names, with its token; in a step after the secrets were found to be there. */
+export async function remoteOf(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<KnownRemote | null> {
+  const parsed = parseClusterFile(plan.text, await resolvedSources(plan, folder, shell));
+  return "ok" in parsed ? { ...parsed.ok.backup, remoteCa: plan.settings.backup?.remoteCa ?? null } : null;
+}
+
+/** With what the provider keeps of what is found nowhere else; its refusal names every one that is missing. */
+async function resolvedSources(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<ReferenceSources> {
+  const sources = sourcesOf(shell);
+  if (plan.cloud === null) return sources;
+  const wanted = new Map<string, SecretReference>();
+  const note = (ref: SecretReference): string => {
+    wanted.set(JSON.stringify(ref), ref);
+    return standIn;
+  };
+  parseClusterFile(plan.text, { ...sources, fromProvider: note });
+  if (wanted.size === 0) return sources;
+  const { secrets, name } = await providerFor(plan, folder, shell);
+  // Hetzner's are the environment's, which has been asked.
+  if (secrets === undefined || name === "hetzner") return sources;
+  const refs = [...wanted.values()];
+  const values = await provider(secrets.resolveAll(refs));
+  const found = new Map([...wanted.keys()].map((key, at) => [key, values[at]]));
+  const valueOf = (ref: SecretReference): string | undefined => {
+    const value = found.get(JSON.stringify(ref));
+    return value === undefined ? undefined : reveal(value.value);
+  };
+  return { ...sources, fromProvider: valueOf };
+}

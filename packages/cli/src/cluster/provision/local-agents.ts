@@ -1,0 +1,205 @@
+/** The agents of a local cluster: a process for each one that `cluster scale` asked for, and with `[members] agents` for each member. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { make as redact } from "effect/Redacted";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
+import { isMemberName } from "@aether/core/internal/cluster/agent/state";
+import type { StoredConfiguration } from "@aether/core/internal/config/changes";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { connectContext } from "../../base/context/connection.ts";
+import type { Context } from "../../base/context/contexts.ts";
+import type { ClusterFolder } from "../../base/home/home.ts";
+import type { Journal } from "../../base/home/journal.ts";
+import { localAgentProvider, localProvider } from "../../base/provider/local-cluster.ts";
+import { provider } from "../../base/provider/provider-call.ts";
+import { sideBySide } from "../../base/provider/side-by-side.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import {
+  absentAgents,
+  ignoreOvertaken,
+  readAgents,
+  refuseLoss,
+  retireAgents,
+  someNames,
+  submitCommand,
+  tokenFor,
+  untilNone,
+  type AgentProvisioner,
+  type AgentWork,
+} from "./agents.ts";
+import { openLocalEntrances } from "./member-entrances.ts";
+import { failIfEnded } from "./provision.ts";
+
+/** The caller holds the cluster's lock. */
+export class LocalAgents implements AgentProvisioner {
+  readonly #w: AgentWork;
+  readonly #cluster: string;
+  readonly #local: CloudProvider;
+  readonly #daemons: CloudProvider;
+  /** The members that are to have an agent. */
+  readonly #members: readonly string[];
+  readonly #hasEntrances: boolean;
+
+  constructor(w: AgentWork, { name, identity, configuration }: Journal, folder: ClusterFolder) {
+    const nodes = identity?.nodes ?? [];
+    // A cluster of machines that was recovered on this computer must not start its workloads here.
+    const wasMadeHere = (configuration as StoredConfiguration | null)?.["cloud"]?.["provider"] === "local";
+    const roles = memberRolesIn(wasMadeHere ? configuration : null);
+    this.#hasEntrances = roles.entrances;
+    this.#w = w;
+    this.#cluster = name;
+    this.#local = localAgentProvider(
+      name,
+      folder,
+      nodes.map(({ address }) => agentAddressOf(address)),
+    );
+    this.#daemons = localProvider(name, folder);
+    this.#members = roles.agents ? nodes.map((node) => node.name) : [];
+  }
+
+  /** Makes the processes what journal and rows say. Resolves with the names of those it started, when they are in contact. */
+  async reconcile(startedBefore: readonly string[] = []): Promise<readonly string[]> {
+    const before = await this.#list();
+    // Also keeps the routes of agents away from clusters of earlier releases.
+    if (before.length + this.#members.length === 0) return [];
+    const restarted = [...new Set([...startedBefore, ...(await this.startStopped())])];
+    const unwanted = before.map(({ name }) => name).filter((name) => isMemberName(name) && !this.#members.includes(name));
+    // Otherwise they are the agents of members that are gone.
+    if (this.#members.length === 0) for (const name of unwanted) refuseLoss((await readAgents(this.#w)).get(name));
+    // No drain: the duty of a member's agent follows the member's, which would undo it.
+    const reason = "its member is to have no agent";
+    for (const name of unwanted)
+      await submitCommand(this.#w, ShutDownAgent.of(name, { force: true, reason })).catch(ignoreOvertaken);
+    const leaving = [...(await readAgents(this.#w)).values()]
+      .filter(({ duty }) => duty === "shutting-down")
+      .map(({ name }) => name);
+    await retireAgents(this.#w, leaving, reason);
+    await this.removeLeft();
+    const [kept, rows] = [(await this.#list()).map(({ name }) => name), await readAgents(this.#w)];
+    const down = await this.#downMembers();
+    const missing = this.#members.filter((name) => !kept.includes(name) && !down.has(name));
+    for (const name of missing.filter((one) => rows.has(one))) await this.#revoke(name);
+    await this.add(missing);
+    if (this.#hasEntrances) await openLocalEntrances(this.#w, missing);
+    const started = restarted.filter((name) => kept.includes(name));
+    await this.#awaitContact(started);
+    return [...started, ...missing];
+  }
+
+  /** Starts those that have joined and do not run. Does not wait for them. One whose folder is gone is revoked instead. */
+  async startStopped(): Promise<readonly string[]> {
+    const rows = await readAgents(this.#w);
+    const stopped = (await this.#list()).filter(
+      ({ name, state }) => state !== "running" && state !== "deleting" && rows.get(name)?.standing === "active",
+    );
+    const whole = stopped.filter(({ facts }) => existsSync(String(facts["dataDir"])));
+    for (const one of stopped) if (!whole.includes(one)) await this.#revoke(one.name);
+    const down = await this.#downMembers();
+    const startable = whole.filter(({ name }) => !down.has(name));
+    await sideBySide(startable, ({ id }) => provider(this.#local.compute.power(id, "start")));
+    return startable.map(({ name }) => name);
+  }
+
+  /** Also those whose join has come to nothing. A process that runs may be joining at this moment, so it is listed before its row is read. */
+  async removeLeft(): Promise<void> {
+    const [instances, rows] = [await this.#list(), await readAgents(this.#w)];
+    const gone = instances.filter(({ name, state }) => {
+      const standing = rows.get(name)?.standing;
+      return standing === "expected" ? state !== "running" : standing !== "active" || state === "deleting";
+    });
+    await sideBySide(gone, ({ id }) => provider(this.#local.compute.delete(id)));
+  }
+
+  async add(names: readonly string[]): Promise<void> {
+    const there = new Set((await this.#list()).map(({ name }) => name));
+    const missing = names.filter((name) => !there.has(name));
+    if (missing.length > 0) this.#w.say(`starting agents: ${someNames(missing)}`);
+    await sideBySide(missing, async (name) => {
+      const key = { cluster: this.#cluster, node: name, attempt: 1 };
+      const labels = { ...clusterLabels(this.#cluster), [labelKeys.node]: name };
+      const userData = redact(await tokenFor(this.#w, name));
+      await provider(this.#local.compute.ensure({ key, name, address: "", labels, userData }));
+    });
+    await this.#awaitContact(names);
+  }
+
+  #awaitContact(names: readonly string[]): Promise<void> {
+    const hint =
+      "agents dial each member's port plus 1000, which must be free; their logs are in the cluster's folder, under agents/";
+    return untilNone(this.#w, "the agents are in contact", hint, async () => {
+      const absent = await absentAgents(this.#w, names);
+      await failIfEnded(this.#local, this.#cluster, new Set(absent)).catch((error: unknown) => {
+        if (!(error instanceof Failure)) throw error;
+        throw new Failure(error.code, `agent ${error.message}`, `${error.hint}; to give up its key: aether node revoke NODE`);
+      });
+      return absent.map((name) => `agent ${name}`);
+    });
+  }
+
+  async #revoke(name: string): Promise<void> {
+    await submitCommand(this.#w, RevokeAgent.of(name, { reason: "its key is no longer on this computer" }));
+  }
+
+  /** Their agents are not started: a member's daemon stands for the machine. */
+  async #downMembers(): Promise<ReadonlySet<string>> {
+    const daemons = await provider(this.#daemons.compute.list(clusterLabels(this.#cluster)));
+    return new Set(daemons.filter(({ state }) => state !== "running").map(({ name }) => name));
+  }
+
+  #list(): Promise<readonly Instance[]> {
+    return provider(this.#local.compute.list(clusterLabels(this.#cluster)));
+  }
+}
+
+/** {@link LocalAgents.reconcile} over a connection of its own. Nothing happens with another provider. */
+export async function reconcileLocalAgents(
+  context: Context,
+  { journal, folder, ...wait }: Omit<AgentWork, "connection"> & { readonly journal: Journal; readonly folder: ClusterFolder },
+  startedBefore: readonly string[] = [],
+): Promise<readonly string[]> {
+  if (journal.provider !== "local") return [];
+  const connection = await connectContext(context);
+  try {
+    return await new LocalAgents({ ...wait, connection }, journal, folder).reconcile(startedBefore);
+  } finally {
+    connection.close();
+  }
+}
+
+/** Starts those that have joined, without asking the cluster: while its slowest member is awaited, a leader would fence silent agents. */
+export async function startLocalAgents({ name: cluster, identity }: Journal, folder: ClusterFolder): Promise<readonly string[]> {
+  const members = (identity?.nodes ?? []).map(({ address }) => agentAddressOf(address));
+  const { compute } = localAgentProvider(cluster, folder, members);
+  const stopped = (await provider(compute.list(clusterLabels(cluster)))).filter(
+    ({ state, facts }) => (state === "stopped" || state === "failed") && existsSync(join(String(facts["dataDir"]), "agent.json")),
+  );
+  await sideBySide(stopped, ({ id }) => provider(compute.power(id, "start")));
+  return stopped.map(({ name }) => name);
+}
+
+/** Resolves with the names of those that ran. */
+export async function stopLocalAgents(cluster: string, folder: ClusterFolder): Promise<readonly string[]> {
+  const { compute } = localAgentProvider(cluster, folder);
+  const running = (await provider(compute.list(clusterLabels(cluster)))).filter(
+    ({ state }) => state !== "stopped" && state !== "deleting",
+  );
+  await sideBySide(running, ({ id }) => provider(compute.power(id, "stop-graceful")));
+  return running.map(({ name }) => name);
+}
+
+/** Of stopped agents, which start them again. */
+export async function haltLocalWorkloads(cluster: string, folder: ClusterFolder): Promise<void> {
+  const agents = await provider(localAgentProvider(cluster, folder).compute.list(clusterLabels(cluster)));
+  await sideBySide(agents, ({ facts }) => endWorkIn(String(facts["dataDir"]), "halt"));
+}
+
+/** Ends the agent of a node that has left, if it has one here, and removes its folder. */
+export async function deleteLocalAgent(cluster: string, folder: ClusterFolder, name: string): Promise<void> {
+  const { compute } = localAgentProvider(cluster, folder);
+  const instance = (await provider(compute.list(clusterLabels(cluster)))).find((one) => one.name === name);
+  if (instance !== undefined) await provider(compute.delete(instance.id));
+}

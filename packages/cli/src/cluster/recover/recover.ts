@@ -1,0 +1,207 @@
+/** `aether cluster recover --from-member NODE`: a cluster whose quorum is lost for good goes on from the one disk that is left. */
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readdir } from "node:fs/promises";
+import { resolve } from "node:path";
+import { finishRecovery, type FolderReport, type PreparedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
+import { FolderBusy } from "@aether/store/internal/log/errors";
+import type { Journal } from "../../base/home/journal.ts";
+import { contextOf } from "../../base/context/connection.ts";
+import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { ownName } from "../../base/pki/person.ts";
+import { noteInheritedAgents } from "../node/inherited-agents.ts";
+import { disksBeside, findDisk, type FoundDisk, recoverable } from "./found-disk.ts";
+import { goOn, type Recovery } from "./go-on.ts";
+import { localProcesses } from "./local-processes.ts";
+import { settleDoubts } from "./lost-members.ts";
+import { refuseLiving, observeOldMembers, type OldMembers, type Seen, type Observations } from "./old-members.ts";
+import { readRecoverJournal, writeRecoverJournal, type RecoverJournal } from "../../base/home/recover-journal.ts";
+import { recoveryNotes, reportText, surelyLost } from "./report-text.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { retiredVolumesIn, withClusterLock } from "../../base/provider/local-cluster.ts";
+
+const waitMs = 60_000;
+
+export const run: Run = async (call, shell) => {
+  const node = call.text("from-member") ?? "";
+  const unfinished = await findUnfinished(call, shell, node);
+  const recovery = unfinished === null ? await begin(call, shell, node) : await finish(call, shell, unfinished);
+  const { report, retired, kept, index } = recovery;
+  const { cluster, upTo, committed, member } = report;
+  const result = { name: cluster.name, id: cluster.id, oldId: cluster.old, node, member: member.id, oldMember: member.old };
+  const entries = { first: report.first, committed, upTo, surelyLost: surelyLost(report), tail: report.tail, index };
+  const retiredVolumes = [retiredVolumesIn(clusterFolder(shell.home, cluster.name).root)].find(existsSync) ?? null;
+  const words =
+    `cluster ${cluster.name} goes on as ${cluster.id}: ${node} is its one member, with everything up to entry ${upTo}\n` +
+    `kept for as long as you want it: ${[retired, ...kept].join(", ")}\n` +
+    (retiredVolumes === null ? "" : `the volumes of removed nodes are in ${retiredVolumes}\n`) +
+    `next: aether cluster status · aether cluster scale --members 3`;
+  printResult(call, shell, { ...result, ...entries, retired, kept, retiredVolumes }, words);
+  await noteInheritedAgents(shell, cluster.name);
+  return exit.done;
+};
+
+interface Unfinished {
+  readonly folder: ClusterFolder;
+  readonly journal: RecoverJournal;
+}
+
+/** A recovery of this node, or from this folder, that was decided and not finished. */
+async function findUnfinished(call: Invocation, shell: Shell, node: string): Promise<Unfinished | null> {
+  const given = call.text("data-dir");
+  const names =
+    given === undefined
+      ? [(await contextOf(call, shell)).cluster.name]
+      : await readdir(clustersFolder(shell.home)).catch(() => []);
+  for (const name of names) {
+    const journal = await readRecoverJournal(clusterFolder(shell.home, name));
+    if (journal === null || (given !== undefined && journal.source !== resolve(given))) continue;
+    const folder = clusterFolder(shell.home, name, journal.next.settings.dataDir);
+    if (journal.node === node) return { folder, journal };
+    const message = `a recovery of ${name} from ${journal.node} was begun and not finished`;
+    throw new Failure(exit.rejected, message, `finish it: aether cluster recover --from-member ${journal.node}`);
+  }
+  return null;
+}
+
+async function begin(call: Invocation, shell: Shell, node: string): Promise<Recovery> {
+  const progress = follow(shell);
+  const disk = await findDisk(call, shell, node);
+  return withClusterLock(disk.folder, "cluster recover", async () => {
+    const settled = disk.journal === null ? [] : (await refuseUnless(disk, journalMembers(disk.journal), node)).doubts;
+    await settleDoubts(call, shell, disk.cluster, settled);
+    progress.say(`reading the disk of ${node}`);
+    const clusterId = randomBytes(16).toString("hex");
+    const prepared = await recoverable(requestOf(disk, clusterId, shell));
+    progress.end();
+    try {
+      checkNode(prepared.report, node);
+      const { answers, doubts } = await refuseUnless(disk, reportedMembers(prepared.report, disk.journal), node);
+      await sayWhat(call, shell, disk, prepared.report, answers);
+      const left = doubts.filter(({ name }) => !settled.some((one) => one.name === name));
+      await settleDoubts(call, shell, disk.cluster, left);
+      await confirm(call, shell, prepared.report);
+      const journal = plan(disk, node, prepared.report);
+      await writeRecoverJournal(disk.folder, journal);
+      return await carryOn(call, shell, { folder: disk.folder, journal }, prepared);
+    } catch (error) {
+      await prepared.discard();
+      throw error;
+    }
+  });
+}
+
+const requestOf = (disk: Pick<FoundDisk, "source" | "target" | "address">, clusterId: string, shell: Shell) => {
+  const { source, target, address } = disk;
+  return { source, target, clusterId, address, actor: { name: ownName(shell.env), role: "operator" }, now: Date.now() } as const;
+};
+
+function checkNode(report: FolderReport, node: string): void {
+  if (report.node === node) return;
+  throw usage(`that is the disk of ${report.node}, not of ${node}`, `say so if you mean it: --from-member ${report.node}`);
+}
+
+function journalMembers({ identity }: Journal): OldMembers {
+  const members = identity?.nodes ?? [];
+  return { clusterId: identity?.clusterId ?? "", quorums: [members.map(({ member }) => member)], asOf: 0, members };
+}
+
+/** As the disk itself has them, and wherever else this computer knows them to be. */
+function reportedMembers(r: FolderReport, journal: Journal | null): OldMembers {
+  const members = [...r.others, ...(journal?.identity?.nodes ?? []).filter(({ name }) => name !== r.node)];
+  const quorums = [r.voters, r.outgoing].filter((voters) => voters.length > 0);
+  return { clusterId: r.cluster.old, quorums, asOf: r.upTo, members };
+}
+
+/** Of the member whose disk it is, the folder's lock tells whether it runs. */
+async function refuseUnless(disk: FoundDisk, old: OldMembers, node: string): Promise<Observations> {
+  const processOf = disk.journal === null ? () => Promise.resolve(null) : localProcesses(disk.cluster, disk.folder);
+  const { answers, doubts } = await observeOldMembers(old, disk.context, processOf);
+  refuseLiving(old, answers, disk.cluster);
+  return { answers, doubts: doubts.filter(({ name }) => name !== node) };
+}
+
+async function sayWhat(
+  call: Invocation,
+  shell: Shell,
+  disk: FoundDisk,
+  report: FolderReport,
+  seen: readonly Seen[],
+): Promise<void> {
+  const { name, old } = report.cluster;
+  const text = `cluster ${name} (${old.slice(0, 8)}…) from the disk of ${report.node}:\n${reportText(report, Date.now())}`;
+  // A program reads one line of JSON, with the same in it.
+  if (call.output === "json") shell.err(text);
+  else shell.out(text);
+  const answers = seen.filter(({ node }) => node !== report.node);
+  const notes = recoveryNotes(report, { answers, disksHere: await disksBeside(disk, report), isForeign: disk.journal === null });
+  for (const note of notes) shell.err(`  note: ${note}\n`);
+}
+
+async function confirm(call: Invocation, shell: Shell, { cluster: { name } }: FolderReport): Promise<void> {
+  await confirmByName(
+    shell,
+    `this ends the cluster ${name} as it was, for good, and begins another one`,
+    name,
+    call.switched("yes"),
+  );
+}
+
+/** What this computer will know of the cluster. Its node does not ask to join: it is the one that others ask. */
+function plan(disk: FoundDisk, node: string, report: FolderReport): RecoverJournal {
+  const { cluster, journal, settings, configuration, source, target } = disk;
+  const self = { name: node, member: report.member.id, address: report.address };
+  const others = (journal?.identity?.nodes ?? []).map(({ name }) => name).filter((name) => name !== node);
+  const next: Journal = {
+    format: 1,
+    name: cluster,
+    provider: "local",
+    state: "ready",
+    createdAt: journal?.createdAt ?? Date.now(),
+    configuration,
+    settings,
+    identity: { clusterId: report.cluster.id, nodes: [{ ...self, seeds: [self] }] },
+    formed: true,
+    step: { number: 12, name: "verify readiness", state: "done", at: Date.now() },
+  };
+  return { format: 1, node, source, target, oldClusterId: report.cluster.old, others, next };
+}
+
+/** It was confirmed when it was decided; what was moved then is found in its place, or moved now. */
+async function finish(call: Invocation, shell: Shell, u: Unfinished): Promise<Recovery> {
+  shell.err(`going on with the recovery of ${u.journal.next.name} from ${u.journal.node} that was begun before\n`);
+  return withClusterLock(u.folder, "cluster recover", () => carryOn(call, shell, u, null));
+}
+
+function carryOn(
+  call: Invocation,
+  shell: Shell,
+  { folder, journal }: Unfinished,
+  prepared: PreparedRecovery | null,
+): Promise<Recovery> {
+  const { source, target, next } = journal;
+  const [identity] = [next.identity];
+  if (identity === null) throw new Error("a recovered cluster has an identity");
+  const place = async () => {
+    const done = prepared === null ? await finishMoving(target, identity.clusterId) : null;
+    if (done !== null) return done;
+    const address = identity.nodes[0]?.address ?? null;
+    const parts = prepared ?? (await recoverable(requestOf({ source, target, address }, identity.clusterId, shell)));
+    return { report: parts.report, retired: await parts.commit() };
+  };
+  return goOn({ shell, folder, journal, withinMs: call.duration("timeout") ?? waitMs, place });
+}
+
+async function finishMoving(target: string, clusterId: string) {
+  try {
+    return await finishRecovery(target, clusterId);
+  } catch (error) {
+    if (!(error instanceof FolderBusy)) throw error;
+    throw new Failure(exit.rejected, `another process has ${target} open`, "end it, then run this again");
+  }
+}

@@ -1,0 +1,65 @@
+/** `aether alert threshold list`: the six settings, then those of groups and single nodes. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { thresholdOf, thresholds } from "@aether/core/internal/cluster/setting/thresholds";
+import type { ThresholdList } from "@aether/core/internal/monitoring/threshold/routes";
+import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";
+import type { Api, SettingAnswer } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import { listItems } from "../../base/context/list-items.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { consistencyOf } from "../../base/terminal/stale.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { settingsRoute } from "./setting.ts";
+import { settingsPrinter } from "./table.ts";
+
+const columns: readonly Column<ThresholdList["thresholds"][number]>[] = [
+  { title: "KEY", cell: ({ key }) => key },
+  { title: "VALUE", cell: ({ value }) => String(value) },
+  { title: "SET FOR", cell: ({ scope }) => printable(scope ?? "all") },
+];
+
+const ofNode = withAlerts(async (api, call, shell) => {
+  const answer = await api.call<ThresholdList>(
+    "GET",
+    `${apiPaths.thresholds.ofNode(call.text("node") ?? "")}?${consistencyOf(call)}`,
+  );
+  printResult(call, shell, answer, renderTable(columns, answer.thresholds).trimEnd());
+  return exit.done;
+});
+
+export const run: Run = async (call, shell) => {
+  if (call.text("node") !== undefined) return ofNode(call, shell);
+  const connection = await connect(call, shell);
+  const { index, settings, scoped } = await read(connection.api, call).finally(() => connection.close());
+  if (call.output === "json") {
+    printResult(call, shell, { index, settings, ...(scoped.length > 0 && { scoped }) }, "");
+    return exit.done;
+  }
+  const printer = settingsPrinter(shell, call.output, index);
+  for (const setting of settings) printer.add(setting);
+  printer.end();
+  if (scoped.length > 0) shell.out(`\n${renderTable(columns, scoped)}`);
+  return exit.done;
+};
+
+/** Each pair (`cpu_…`) is read at once, and no other settings are. */
+async function read(api: Api, call: Invocation) {
+  const settings: SettingAnswer[] = [];
+  let index: number | undefined;
+  for (const prefix of new Set(thresholds.map(({ key, level }) => key.slice(0, -level.length)).toSorted())) {
+    for await (const page of listItems(api, settingsRoute, { prefix, stale: call.switched("stale") })) {
+      index ??= page.index;
+      settings.push(...page.items.filter(({ key }) => thresholdOf(key) !== undefined));
+    }
+  }
+  // Members before 0.5.0 have no such route.
+  const scoped = await api
+    .call<ThresholdList>("GET", `${apiPaths.thresholds.list}?${consistencyOf(call)}`)
+    .catch((error: unknown) => {
+      if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
+    });
+  return { index: index ?? 0, settings, scoped: scoped?.thresholds ?? [] };
+}

@@ -1,0 +1,132 @@
+/** Where the bundle of an upgrade comes from: a file, a URL, this installation, or a member that holds it. */
+import { createReadStream, createWriteStream, mkdtempSync, rmSync } from "node:fs";
+import { rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
+import { version as ownVersion } from "@aether/node/internal/base/process/version";
+import { bundleBytesMax, sha256Of, unpack } from "@aether/node/internal/cluster/upgrade/archive";
+import { releaseOf } from "../../base/bundle/bundle-files.ts";
+import { makeBundle, ownBundleParts } from "../../base/bundle/bundle.ts";
+import type { MemberView } from "../../base/members/members.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { download } from "./download.ts";
+
+export interface Archive {
+  readonly file: string;
+  readonly sha256: string;
+  readonly bytes: number;
+}
+
+export interface Bundle {
+  readonly release: Release;
+  /** Made or fetched when a member first needs it. */
+  readonly archive: () => Promise<Archive>;
+}
+
+const whereFrom = "the version that you want makes one with: aether cloud bundle FILE";
+
+export class Bundles {
+  readonly #connection: Connection;
+  readonly #env: Shell["env"];
+  readonly #say: (text: string) => void;
+  #scratch: string | undefined;
+  #files = 0;
+
+  constructor(connection: Connection, env: Shell["env"], say: (text: string) => void) {
+    this.#connection = connection;
+    this.#env = env;
+    this.#say = say;
+  }
+
+  /** A value of --to. A version may stand for several bundles, one for each platform. */
+  async named(text: string, members: readonly MemberView[]): Promise<readonly Bundle[]> {
+    const version = text.replace(/^v/i, "");
+    if (releaseIdPattern.test(version) && !/\.t?gz$/i.test(text)) return this.ofVersion(version, members);
+    if (!/^[a-z][a-z0-9+]*:\/\//i.test(text)) return [await this.#ofFile(resolve(text), text)];
+    const file = this.#newPath();
+    await download(text, file, this.#env, this.#say);
+    return [await this.#ofFile(file, "the download")];
+  }
+
+  own(): Bundle {
+    return {
+      release: releaseOf(ownBundleParts()),
+      archive: this.#made(async (file) => {
+        this.#say("packing the bundle");
+        await makeBundle(file, 1);
+      }),
+    };
+  }
+
+  /** `wanted`: a version, or the id of one build. */
+  ofVersion(wanted: string, members: readonly MemberView[]): readonly Bundle[] {
+    const own = wanted.startsWith(ownVersion) && process.platform === "linux" ? [this.own()] : [];
+    const staged = members.flatMap((member) => (member.release?.staged ?? []).map((release) => this.#heldBy(member, release)));
+    const running = members.flatMap((member) =>
+      member.release === undefined ? [] : [this.#heldBy(member, member.release.running)],
+    );
+    const held = [...staged, ...running];
+    const found = [...own, ...held].filter(({ release }) => release.id === wanted || release.version === wanted);
+    if (found.length > 0) return found.filter(({ release }) => release.id === found[0]?.release.id);
+    const versions = [...new Set([ownVersion, ...held.map(({ release }) => release.version)])].join(", ");
+    const message = `${wanted} is neither the version of this command nor held by a member; at hand: ${versions}`;
+    throw new Failure(exit.notFound, message, "name its bundle, as a file or a URL: aether cluster upgrade --to FILE");
+  }
+
+  #heldBy({ name, address }: MemberView, release: Release): Bundle {
+    const fetch = async (file: string): Promise<void> => {
+      this.#say(`fetching ${release.version} from ${name}`);
+      const bytes = await this.#connection.member(address ?? "").bytes(apiPaths.bundles.download(release.id));
+      await pipeline(bytes, createWriteStream(file)).catch((error: Error) => {
+        throw new Failure(exit.failed, `${release.version} was not fetched from ${name}: ${error.message}`, "run this again");
+      });
+    };
+    return { release, archive: this.#made(fetch) };
+  }
+
+  async #ofFile(file: string, name: string): Promise<Bundle> {
+    const found = await stat(file).catch(() => null);
+    if (found === null) throw new Failure(exit.notFound, `there is no file ${name}`, whereFrom);
+    const refuse = (why: string): never => {
+      throw new Failure(exit.rejected, `${name} is no bundle of Aether: ${why}`, whereFrom);
+    };
+    if (!found.isFile()) refuse("it is not a file");
+    if (found.size > bundleBytesMax) refuse(`it has more than ${bundleBytesMax >> 20} MiB`);
+    this.#say(`verifying ${name}`);
+    const folder = this.#newPath();
+    const archive = await describe(file);
+    const release = await unpack(createReadStream(file), folder).catch((error: Error) => refuse(error.message));
+    await rm(folder, { recursive: true });
+    return { release, archive: () => Promise.resolve(archive) };
+  }
+
+  #made(make: (file: string) => Promise<void>): Bundle["archive"] {
+    let made: Promise<Archive> | undefined;
+    return () => {
+      const file = this.#newPath();
+      return (made ??= make(file).then(() => describe(file)));
+    };
+  }
+
+  /** In a folder that goes with the command. */
+  #newPath(): string {
+    if (this.#scratch === undefined) {
+      const scratch = (this.#scratch = mkdtempSync(join(tmpdir(), "aether-upgrade-")));
+      process.once("exit", () => rmSync(scratch, { recursive: true, force: true, maxRetries: 3 }));
+      for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(exit.interrupted));
+    }
+    return join(this.#scratch, String(++this.#files));
+  }
+}
+
+const describe = async (file: string): Promise<Archive> => ({
+  file,
+  sha256: await sha256Of(file),
+  bytes: (await stat(file)).size,
+});

@@ -1,0 +1,54 @@
+/** A bundle from a URL, in the form that `bundle_url` has: its digest is part of it. */
+import { createWriteStream } from "node:fs";
+import { pipeline } from "node:stream/promises";
+import { open } from "@aether/cloud/internal/http/outbound";
+import { parseBundleUrl } from "@aether/node/internal/cluster/enrolment/start-script";
+import { bundleBytesMax, sha256Of } from "@aether/node/internal/cluster/upgrade/archive";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+const silenceMs = 30_000;
+const redirectsMax = 5;
+
+export async function download(text: string, file: string, env: Shell["env"], say: (text: string) => void): Promise<void> {
+  const bundle = parseBundleUrl(text.replace(/#.*$/, (digest) => digest.toLowerCase()));
+  if (bundle === null || !URL.canParse(bundle.url))
+    throw usage(
+      "the URL of a bundle has the form https://HOST/PATH#sha256=HEX",
+      "the digest is what sha256sum prints for the file",
+    );
+  const url = new URL(bundle.url);
+  // A signed URL has its secret in the query.
+  const shown = url.origin + url.pathname;
+  async function* counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let bytes = 0;
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      say(`downloading ${shown}: ${(bytes >> 23) * 8} MiB`);
+      yield chunk;
+    }
+  }
+  try {
+    await pipeline(await follow(url, env, redirectsMax), counted, createWriteStream(file));
+  } catch (error) {
+    const hint = "check the URL, or fetch the file yourself: aether cluster upgrade --to FILE";
+    throw new Failure(exit.failed, `${shown} was not downloaded: ${(error as Error).message}`, hint);
+  }
+  const sha256 = await sha256Of(file);
+  if (sha256 !== bundle.sha256)
+    throw new Failure(
+      exit.rejected,
+      `${shown} has the digest ${sha256}, not the one in the URL`,
+      "the file was changed or damaged",
+    );
+}
+
+async function follow(url: URL, env: Shell["env"], redirects: number): Promise<AsyncIterable<Buffer>> {
+  const answer = await open(url, { env, withinMs: Infinity, silenceMs, bytesMax: bundleBytesMax });
+  if (answer.statusCode === 200) return answer.body;
+  answer.destroy();
+  const { location } = answer.headers;
+  if (location === undefined || redirects === 0)
+    throw new Error(`the server answers ${answer.statusCode} ${answer.statusMessage}`);
+  return follow(new URL(location, url), env, redirects - 1);
+}

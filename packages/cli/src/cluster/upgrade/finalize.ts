@@ -1,0 +1,38 @@
+/** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { FinalizeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
+import type { ClusterView } from "../../base/members/members.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export async function finalize(call: Invocation, shell: Shell, { api }: Connection, view: ClusterView): Promise<void> {
+  const from = view.featureLevel ?? 1;
+  const members = view.members.filter(({ reach }) => reach !== "elsewhere");
+  const reads = members.map(({ release }) => release?.running.levels.newest ?? 1);
+  const dryRun = call.switched("dry-run");
+  const print = (level: number, words: string): void =>
+    printResult(call, shell, { cluster: view.name, from, featureLevel: level, dryRun }, words);
+  if (Math.max(...reads) <= from)
+    return print(from, `${view.name} is at feature level ${from}, the newest that its members read`);
+  const behind = members.filter((_, at) => (reads[at] ?? 1) <= from);
+  if (behind.length > 0) {
+    const why = behind.map(({ name, version }) =>
+      version === undefined ? `${name} does not answer` : `${name} runs ${version}`,
+    );
+    const hint = "every member must answer and run the new version: aether cluster upgrade";
+    throw new Failure(exit.rejected, `the feature level stays at ${from}: ${why.join(", ")}`, hint);
+  }
+  const wanted = Math.min(...reads);
+  if (dryRun) return print(wanted, `dry run: the feature level would rise from ${from} to ${wanted}`);
+  await confirm(
+    shell,
+    `at feature level ${wanted} there is no way back to the version before`,
+    call.switched("yes") || !shell.inIsTerminal,
+  );
+  const { level } = await api.call<typeof FinalizeAnswer.Type>("POST", apiPaths.upgrades.finalize, { timeoutMs: 20_000 });
+  print(level, `${view.name} is at feature level ${level}`);
+}

@@ -1,0 +1,112 @@
+/** The upgrade itself. Each step is chosen from the cluster as it is now, so another run, or a second terminal, goes on from anywhere. */
+import type { Reason } from "@aether/core/internal/kernel/command";
+import { firstReleaseId, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { viewCluster, type MemberView } from "../../base/members/members.ts";
+import { runningId } from "../cluster/versions.ts";
+import type { MemberAnswer } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { askMember, othersHold } from "../../base/members/restart-members.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import type { Bundle } from "./bundles.ts";
+import { membersToUpgrade } from "./plan.ts";
+import type { Route, TrialOrder } from "./route.ts";
+
+export interface Roll {
+  readonly connection: Connection;
+  readonly home: string;
+  readonly bundles: readonly Bundle[];
+  readonly trial: TrialOrder;
+  /** Members that were away at the start, and are not waited for. */
+  readonly without: readonly string[];
+  readonly routeTo: (member: MemberView) => Promise<Route>;
+  readonly say: (text: string) => void;
+  readonly onUpgraded: (node: string, from: string) => Promise<void>;
+}
+
+const everyMs = 200;
+/** For a member to end, and to start once more after its trial. */
+const restartsMs = 60_000;
+const hint = "aether cluster status shows who is missing; then run this again";
+/** Refusals that pass by themselves. */
+const passing: ReadonlySet<Reason | null> = new Set([
+  "not_ready",
+  "no_leader",
+  "ambiguous",
+  "quorum_at_risk",
+  "stale",
+  "overloaded",
+  // What a connection looks like that a restarting member has closed.
+  "unauthenticated",
+]);
+
+export async function roll(r: Roll): Promise<void> {
+  const staged = new Set<string>();
+  const upgraded = new Set<string>();
+  const wait = { what: "the upgrade can go on", withinMs: r.trial.withinMs + restartsMs, everyMs, say: r.say, hint };
+  while (await waitFor(wait, () => step(r, staged, upgraded)));
+}
+
+/** Ready with whether there is more to do. */
+async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promise<Probed<boolean>> {
+  const view = await viewCluster(r.connection, r.home);
+  const busy = view.members.find(({ name, answers, release }) =>
+    answers ? release?.upgrading === true : !r.without.includes(name),
+  );
+  if (busy !== undefined) return { waiting: `${busy.name} ${busy.answers ? "is on trial" : "does not answer"}` };
+  if (view.leader === null) return { waiting: "there is no leader" };
+  const left = membersToUpgrade(view, r.trial.id);
+  const member = left.find(({ name }) => !staged.has(name)) ?? left[0];
+  if (member === undefined) return { ready: false };
+  const { name } = member;
+  if (upgraded.has(name)) throw new Failure(exit.rejected, `somebody else has taken ${name} to ${member.version}`, hint);
+  const route = await r.routeTo(member);
+  if (!staged.has(name)) {
+    const refusal = await attempt(name, () => route.stage(r.bundles, r.say));
+    if (refusal === null) staged.add(name);
+    return refusal ?? { ready: true };
+  }
+  const spare = await othersHold(r, name);
+  if ("waiting" in spare) return spare;
+  const before = await askMember(r, member);
+  if (before === null) return { waiting: `${name} does not answer` };
+  r.say(`${name}: ${name === view.leader ? "handing over leadership and " : ""}restarting`);
+  const refusal = await attempt(name, () => route.activate(r.trial));
+  if (refusal !== null) return refusal;
+  await awaitTrial(r, member, route, before);
+  upgraded.add(name);
+  await r.onUpgraded(name, runningId(member) ?? "");
+  return { ready: true };
+}
+
+async function attempt(name: string, work: () => Promise<void>): Promise<{ readonly waiting: string } | null> {
+  try {
+    await work();
+    return null;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    const message = `${name}: ${printable(error.message)}`;
+    if (passing.has(error.reason)) return { waiting: message };
+    throw new Failure(error.code, message, error.hint, error.reason);
+  }
+}
+
+async function awaitTrial(r: Roll, member: MemberView, route: Route, before: MemberAnswer): Promise<void> {
+  const { name } = member;
+  const { id, withinMs } = r.trial;
+  const logs = `its log tells more: aether node logs ${name}`;
+  const wait = { what: `${name} is back`, withinMs: 2 * withinMs + restartsMs, everyMs, say: r.say, hint: logs };
+  const after = await waitFor(wait, async (): Promise<Probed<MemberAnswer>> => {
+    const now = await askMember(r, member);
+    if (now === null || (now.pid === before.pid && now.started === before.started)) return { waiting: `${name}: restarting` };
+    // The first release does not know that it is on trial; it is, as long as it is the child of the member's process.
+    const isOnTrial = now.release?.upgrading ?? (id === firstReleaseId && now.pid !== before.pid);
+    if (isOnTrial) return { waiting: `${name}: on trial with ${now.version}` };
+    return now.leader === null || now.applied < before.applied ? { waiting: `${name}: catching up` } : { ready: now };
+  });
+  if ((after.release?.running.id ?? after.version) === id && (after.release?.failed ?? null) === null) return;
+  const why = printable((await route.failure()) ?? "no reason is recorded");
+  const message = `${name} failed with ${versionOf(id)} and runs ${after.version} again: ${why}`;
+  throw new Failure(exit.failed, message, `${logs}; to end the upgrade: aether cluster upgrade --back`);
+}

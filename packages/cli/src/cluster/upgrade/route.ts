@@ -1,0 +1,71 @@
+/** How a release gets onto a member and is started there. Over its API, unless it is of the first release. */
+import { open } from "node:fs/promises";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
+import type { Trial } from "@aether/node/internal/cluster/upgrade/folder";
+import type { MemberView } from "../../base/members/members.ts";
+import type { Api, MemberAnswer } from "../../base/context/api.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import type { Archive, Bundle } from "./bundles.ts";
+
+export type TrialOrder = Omit<Trial, "supervisor">;
+
+export interface Route {
+  /** Changes nothing. Throws when the route cannot be taken; resolves with what a person should know of it. */
+  check(): Promise<readonly string[]>;
+  /** May be repeated. `bundles`: one for each platform. */
+  stage(bundles: readonly Bundle[], say: (text: string) => void): Promise<void>;
+  activate(trial: TrialOrder): Promise<void>;
+  /** Why its last trial failed. */
+  failure(): Promise<string | null>;
+}
+
+export function bundleFor(bundles: readonly Bundle[], name: string, platform: string): Bundle {
+  const found = bundles.find(({ release }) => release.platform === platform);
+  if (found === undefined)
+    throw new Failure(exit.rejected, `there is no bundle for ${name}, which is ${platform}`, "add one with --to");
+  return found;
+}
+
+const partMs = 30_000;
+const stagingMs = 600_000;
+
+export const overApi = (api: Api, { name, release }: MemberView): Route => ({
+  check: () => Promise.resolve([]),
+  stage: async (bundles, say) => {
+    const bundle = bundleFor(bundles, name, release?.running.platform ?? "");
+    const { id } = bundle.release;
+    if (release?.staged.some((staged) => staged.id === id) === true) return;
+    const archive = await bundle.archive();
+    await upload(api, archive, (percent) => say(`${name}: sending the bundle, ${percent} %`));
+    say(`${name}: unpacking and testing it`);
+    await api.call("POST", apiPaths.upgrades.stage, { body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
+  },
+  activate: (trial) => api.call("POST", apiPaths.upgrades.trial, { body: trial, timeoutMs: stagingMs }),
+  failure: async () => (await api.call<MemberAnswer>("GET", apiPaths.health.member)).release?.failed?.why ?? null,
+});
+
+const partBytesMin = 32 * 1024;
+
+/** Parts grow while the line is fast, so that none outlasts a request on a slow one. */
+async function upload(api: Api, { file, sha256, bytes }: Archive, onPercent: (percent: number) => void): Promise<void> {
+  const handle = await open(file);
+  try {
+    let partBytes = partBytesMin;
+    for (let offset = 0, sent = 0; offset < bytes; sent += partBytes) {
+      if (sent > 3 * bytes + bundlePartBytesMax)
+        throw new Failure(exit.rejected, "somebody else sends another bundle", "run this again later");
+      onPercent(Math.floor((4 * offset) / bytes) * 25);
+      const { buffer, bytesRead } = await handle.read(Buffer.alloc(partBytes), 0, partBytes, offset);
+      const began = performance.now();
+      const options = { body: buffer.subarray(0, bytesRead), timeoutMs: partMs };
+      offset = (
+        await api.call<{ received: number }>("PUT", `${apiPaths.bundles.upload}?sha256=${sha256}&offset=${offset}`, options)
+      ).received;
+      const isFast = performance.now() - began < partMs / 10;
+      partBytes = isFast ? Math.min(bundlePartBytesMax, 2 * partBytes) : Math.max(partBytesMin, partBytes / 2);
+    }
+  } finally {
+    await handle.close();
+  }
+}

@@ -1,0 +1,62 @@
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { routeText } from "@aether/core/internal/delivery/routing/spec";
+import { changeLines, poll } from "../../base/context/poll.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { clearScreen } from "../../base/terminal/screen.ts";
+import type { Paint } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { jobsTable } from "./jobs.ts";
+import { readServices, servicesNamed, withApplications } from "./targets.ts";
+import { paintState, releaseText } from "./text.ts";
+
+/** `aether app list` and `aether app show NAME`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async ({ api }) => {
+    // The released `apps list` has "list" as its NAME, and shows all.
+    const name = call.args["name"] === "list" && call.command.path[1] === "list" ? undefined : call.args["name"];
+    const read = async () =>
+      servicesNamed(await readServices(api), name).toSorted((a, b) => a.application.localeCompare(b.application));
+    const table = (list: readonly ServiceShown[]): string =>
+      list.length === 0
+        ? "there are no applications; see: aether deploy --help\n"
+        : renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns) + jobsTable(list, shell);
+    if (!call.switched("watch")) {
+      const services = await read();
+      shell.out(call.output === "json" ? `${JSON.stringify({ services })}\n` : table(services));
+      return exit.done;
+    }
+    for await (const { now, before = [] } of poll(shell, read)) {
+      if (call.output === "json" || !shell.outIsTerminal) shell.out(changeLines(before, now, cellsOf, call.output === "json"));
+      else shell.out(clearScreen + table(now));
+    }
+    return exit.done;
+  });
+
+const readyText = ({ sides }: ServiceShown): string =>
+  sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
+const cellsOf = (one: ServiceShown): readonly string[] => [one.name, one.state, releaseText(one), readyText(one)];
+
+const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<ServiceShown>[] => [
+  { title: "APPLICATION", cell: ({ application }) => application },
+  { title: "SERVICE", cell: ({ name }) => name },
+  { title: "STATE", cell: ({ state }) => paintState(state, paint) },
+  { title: "RELEASE", cell: releaseText },
+  { title: "READY", cell: readyText, right: true },
+  { title: "WORKLOAD", cell: ({ sides }) => sides.map(({ workload }) => workload).join(", ") || "-", spare: 1 },
+  {
+    title: "ADDRESS",
+    cell: ({ addresses, routes }) => (addresses.length > 0 ? addresses : routes.map(routeText)).join("\n") || "-",
+  },
+  { title: "FLOOR", cell: ({ floor }) => String(floor), right: true, wide: true },
+  { title: "STAGE", cell: ({ stage }) => stage ?? "-", wide: true },
+  { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
+  { title: "SCALED", cell: ({ scaled }) => (scaled === null ? "-" : `${printable(scaled.cause)} (${scaled.by})`), wide: true },
+  {
+    title: "TROUBLE",
+    cell: ({ trouble }) => printable(trouble ?? ""),
+    long: "wrap",
+    wide: list.every(({ state }) => state !== "degraded"),
+  },
+];

@@ -1,0 +1,170 @@
+/** `aether init`, `aether deploy` and `aether app …`, as data. */
+import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { allOutputs, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+
+export const blueprintDefault = "blueprint.toml";
+
+export const strategies = ["immediate", "rolling", "canary", "blue-green", "ab"] as const;
+
+const target = {
+  name: "name",
+  about: "an application, a service, or a deployment such as web.3",
+  optional: true,
+  completion: "app",
+} as const;
+const following = [detach, timeout("how long to follow it without progress")];
+const wait: Flag = { name: "wait", kind: "switch", about: "follow it through all steps, to its end" };
+const watch: Flag = { name: "watch", short: "w", kind: "switch", about: "keep showing changes" };
+
+const verb = (name: string, summary: string, flags: readonly Flag[] = []): CommandSpec => ({
+  path: ["app", name],
+  summary,
+  examples: [
+    { line: ["aether", "app", name].join(" "), about: "when one application is being deployed" },
+    { line: ["aether", "app", name, "shop"].join(" "), about: "" },
+  ],
+  args: [target],
+  flags: [...flags, reason, ...following],
+  outputs: tableAndJson,
+  load: () => import("./steer.ts"),
+});
+
+export const deployCommands: readonly CommandSpec[] = [
+  {
+    path: ["init"],
+    summary: "Write a small application that is ready to deploy",
+    about: "It writes blueprint.toml and server.cjs, and overwrites nothing.\nFor a cluster file: aether cluster init.",
+    examples: [
+      { line: "aether init", about: "in this folder; then: aether deploy" },
+      { line: "aether init shop --name shop", about: "in a new folder" },
+    ],
+    args: [{ name: "folder", about: "where to write it (this one)", optional: true, completion: "file" }],
+    flags: [{ name: "name", kind: "text", placeholder: "NAME", about: "of the application (hello)" }],
+    outputs: tableAndJson,
+    load: () => import("./init.ts"),
+  },
+  {
+    path: ["deploy"],
+    summary: "Release the application that a blueprint describes",
+    about:
+      "It returns when the release is complete, or when its first step has traffic.\n" +
+      "Exit code 1: it was rolled back. docs/blueprint-toml.md has every key.\nA small blueprint:\n\n" +
+      '  name = "shop"\n  [[services]]\n  artifact = "./shop.jar"\n  instances = 3\n  [[services.routes]]\n  host = "shop.example.com"',
+    examples: [
+      { line: "aether deploy", about: "the blueprint.toml of this folder" },
+      { line: "aether deploy blueprint.toml --strategy canary", about: "5%, 25%, 50%, 100%" },
+      { line: "aether deploy blueprint.toml --dry-run", about: "check it; show the plan" },
+    ],
+    args: [
+      { name: "file", about: `the blueprint (${blueprintDefault}); - for standard input`, optional: true, completion: "file" },
+    ],
+    flags: [
+      { name: "strategy", kind: "text", placeholder: "NAME", about: strategies.join(", "), completion: strategies },
+      { name: "stage", kind: "text", placeholder: "NAME", about: "apply the blueprint's [stages.NAME]" },
+      { name: "replace", kind: "switch", about: "first roll back what is under way" },
+      { name: "force", kind: "switch", about: "also release services that have not changed" },
+      { name: "dry-run", kind: "switch", about: "upload and change nothing" },
+      wait,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./deploy.ts"),
+  },
+  {
+    ...verb("status", "Show a deployment, with both releases side by side"),
+    examples: [
+      { line: "aether app status", about: "those under way, or the newest" },
+      { line: "aether app status shop --watch", about: "until it has ended" },
+    ],
+    flags: [watch],
+    load: () => import("./status.ts"),
+  },
+  verb("promote", "End a deployment's current step or wait, and go to the next", [
+    { name: "full", kind: "switch", about: "go straight to 100%" },
+    { name: "force", kind: "switch", about: "although the candidate was judged worse" },
+    wait,
+  ]),
+  verb("cancel", "Cancel a deployment: return the traffic to the stable release"),
+  verb("complete", "End a deployment's hold at 100%, and stop the old instances"),
+  verb("pause", "Keep a deployment at its share; a bad release is still rolled back"),
+  verb("resume", "Continue a paused deployment, or observe its step once more", [wait]),
+  {
+    path: ["app", "deployment", "list"],
+    summary: "Show the newest deployment of each service",
+    examples: [{ line: "aether app deployment list", about: "" }],
+    args: [],
+    flags: [{ name: "all", kind: "switch", about: "also the earlier ones" }],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    ...verb("history", "Show the last 20 releases of a service"),
+    examples: [{ line: "aether app history shop", about: "" }],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    ...verb("show", "Show a deployment's steps and verdicts, with their counts"),
+    path: ["app", "deployment", "show"],
+    examples: [{ line: "aether app deployment show web.3", about: "" }],
+    flags: [],
+    load: () => import("./status.ts"),
+  },
+  {
+    path: ["app", "rollback"],
+    summary: "Take back a deployment, or return to the release before",
+    about:
+      "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
+    examples: [
+      { line: "aether app rollback shop", about: "" },
+      { line: "aether app rollback web --to 7", about: "a release from aether app history" },
+    ],
+    args: [{ ...target, about: "an application or a service" }],
+    flags: [{ name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" }, ...following],
+    outputs: tableAndJson,
+    load: () => import("./rollback.ts"),
+  },
+  {
+    path: ["app", "scale"],
+    summary: "Set the number of a service's instances",
+    about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
+    examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
+    args: [{ name: "service", about: "its name", completion: "app" }],
+    flags: [
+      { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+      reason,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./scale.ts"),
+  },
+  {
+    path: ["app", "list"],
+    summary: "Show the applications' services, releases and addresses",
+    examples: [{ line: "aether app list", about: "" }],
+    args: [{ ...target, about: "only this application or service" }],
+    flags: [watch],
+    outputs: allOutputs,
+    load: () => import("./apps.ts"),
+  },
+  {
+    path: ["app", "show"],
+    summary: "Show one application's services, releases and addresses",
+    examples: [{ line: "aether app show shop -o wide", about: "" }],
+    args: [{ name: "name", about: "an application or a service", completion: "app" }],
+    flags: [watch],
+    outputs: allOutputs,
+    load: () => import("./apps.ts"),
+  },
+  {
+    path: ["app", "remove"],
+    summary: "Drain an application or a service, and stop it",
+    about: "Its routes and history go; its volumes stay. Jobs go with the last service.",
+    examples: [{ line: "aether app remove shop", about: "asks first" }],
+    args: [{ name: "name", about: "an application or a service", completion: "app" }],
+    flags: [yes, ...following],
+    outputs: tableAndJson,
+    load: () => import("./remove.ts"),
+  },
+];

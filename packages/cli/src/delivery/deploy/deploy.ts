@@ -1,0 +1,126 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
+import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
+import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
+import type { Written } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { readContexts } from "../../base/context/contexts.ts";
+import { requireLevel } from "../../base/context/require-level.ts";
+import { pinnedPolicy } from "../scaling/pin-model.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { refuseOtherKind } from "../../base/terminal/file-kind.ts";
+import { currentSpelling } from "../../base/terminal/old-spellings.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { suggest } from "../../base/terminal/suggest.ts";
+import { readTextFile } from "../../base/terminal/text-file.ts";
+import { beside, faultsFailure, surroundingsOf, withAbsolutePaths } from "../../workloads/workload/file.ts";
+import { checkLocalArtifact, pinnedSpec } from "../../workloads/workload/pin.ts";
+import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
+import { blueprintDefault, strategies } from "./commands.ts";
+import { followToConclusion } from "./follow.ts";
+import { blueprintText, fileWarnings, previewOf } from "./preview.ts";
+import { withApplications } from "./targets.ts";
+import { planLines } from "./text.ts";
+import { checkAgents } from "./unrunnable.ts";
+
+/** `aether deploy FILE`. */
+export const run: Run = async (call, shell) => {
+  const blueprint = await readBlueprint(call, shell);
+  const { name } = blueprint;
+  const isDry = call.switched("dry-run");
+  const ofFile = warn(shell, fileWarnings(blueprint));
+  if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
+    for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
+    const preview = previewOf(blueprint);
+    const words = `${blueprintText(preview)}the blueprint of ${name} is valid; there is no cluster to compare it with`;
+    printResult(call, shell, { application: name, preview, warnings: ofFile }, words);
+    return exit.done;
+  }
+  return withApplications(call, shell, async (connection) => {
+    // What would be refused is refused before anything is uploaded.
+    const planned = await submit(blueprint, connection, call, shell, true);
+    const preview = previewOf(blueprint, planned);
+    const unknown = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
+    await checkAgents({ connection, call, shell }, planned);
+    const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
+    const result = { application: name, ...plan, warnings: [...ofFile, ...unknown, ...warn(shell, plan.warnings)] };
+    for (const service of plan.missing)
+      shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
+    const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
+    if (isDry || ids.length === 0) {
+      const words = (isDry ? blueprintText(preview) : "") + planLines(plan, isDry).join("\n");
+      printResult(call, shell, isDry ? { ...result, preview } : { ...result, deployments: [] }, words);
+      return exit.done;
+    }
+    shell.err(`${planLines(plan, false).join("\n")}\n`);
+    return followToConclusion({ connection, call, shell }, ids, call.switched("wait") ? "end" : "rest", result);
+  });
+};
+
+const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
+
+export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
+  const [path, stage] = [blueprintPath(call), call.text("stage")];
+  const strategy = strategies.find((each) => each === call.text("strategy"));
+  if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
+  const verb = /[./]/.test(path)
+    ? undefined
+    : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
+  const hint =
+    verb === undefined
+      ? "name a blueprint, or write an example: aether init"
+      : `did you mean: aether ${currentSpelling(`deploy ${verb}`)}`;
+  if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
+  const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
+  refuseOtherKind(path, text, "blueprint");
+  const parsed = parseBlueprint(text, surroundingsOf(path, shell.env), { stage, strategy });
+  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/blueprint-toml.md");
+  return {
+    ...parsed.ok,
+    services: parsed.ok.services.map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),
+    jobs: (parsed.ok.jobs ?? []).map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),
+  };
+}
+
+async function submit(
+  { name, tenant, services: parsed, jobs: parsedJobs = [] }: Blueprint,
+  connection: Connection,
+  call: Invocation,
+  shell: Shell,
+  dryRun: boolean,
+): Promise<DeployPlan> {
+  const services = [];
+  for (const { scaling, ...service } of parsed) {
+    const policy =
+      scaling && (await pinnedPolicy(scaling, (written) => beside(blueprintPath(call), written), connection, shell, !dryRun));
+    const settings = { ...service.settings, ...(policy && { scaling: policy }) };
+    services.push(
+      declaredService({ ...service, scaling, settings }, await pinnedSpec(service.workload, connection, shell, !dryRun)),
+    );
+  }
+  const jobs = [];
+  for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
+  const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
+  await requireLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
+  const body = {
+    tenant,
+    stage: call.text("stage"),
+    services,
+    ...(jobs.length > 0 && { jobs }),
+    replace: call.switched("replace"),
+    force: call.switched("force"),
+    dryRun,
+  };
+  const written = await connection.api.call<Written>("PUT", apiPaths.applications.deploy(name), {
+    body,
+    idempotencyKey: randomUUID(),
+  });
+  return written.answer as DeployPlan;
+}

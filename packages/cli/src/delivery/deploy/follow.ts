@@ -1,0 +1,161 @@
+/** Follows deployments until they rest or end, and says what came of them. */
+import type { DeploymentShown, DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { isTakenAlong } from "@aether/core/internal/delivery/deployment/together";
+import { isFinal, states } from "@aether/core/internal/delivery/deployment/transitions";
+import type { Connection } from "../../base/context/connection.ts";
+import { isOutage } from "../../base/context/https-api.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import { logTail } from "../../workloads/workload/conclusion.ts";
+import { readDeployment, readService } from "./targets.ts";
+import { nextText, stateText, stuckText } from "./text.ts";
+import { giveUpIfUnrunnable } from "./unrunnable.ts";
+
+export interface Following {
+  readonly connection: Connection;
+  readonly call: Invocation;
+  readonly shell: Shell;
+}
+
+/** `rest`: until time or a person must pass. `back`: to the end, and a rollback is what was asked for. */
+export type Goal = "rest" | "end" | "back";
+
+/** About 3 s: a sound release may wait for an auction, too. */
+const pollsBeforeNote = 15;
+
+/** Waits through a change of leader. `probe` gives the text of its progress, or the result. */
+export async function followUntil<A>(
+  { call, shell }: Following,
+  what: string,
+  hint: string,
+  usualMs: number,
+  probe: (tell: (line: string) => void) => Promise<Probed<A>>,
+): Promise<A> {
+  const progress = follow(shell);
+  let last = "";
+  try {
+    const withinMs = call.duration("timeout") ?? usualMs;
+    return await waitFor({ what, hint, withinMs, everyMs: 200, say: (text) => progress.say(text) }, async () => {
+      const seen = await probe(progress.tell).catch((error: unknown) => {
+        if (!isOutage(error)) throw error;
+        return { waiting: `${error.message}; still trying`, advanced: false };
+      });
+      if ("ready" in seen || seen.advanced === false) return seen;
+      const advanced = seen.waiting !== last;
+      last = seen.waiting;
+      return { ...seen, advanced };
+    });
+  } finally {
+    progress.end();
+  }
+}
+
+async function followDeployments(following: Following, ids: readonly string[], goal: Goal): Promise<readonly DeploymentShown[]> {
+  const read = () => Promise.all(ids.map((id) => readDeployment(following.connection.api, id)));
+  if (following.call.switched("detach")) return await read();
+  const newest = progressLines(following.shell.errIsTerminal);
+  const stuckPolls = new Map<string, number>();
+  // A deployment has deadlines of its own.
+  return await followUntil(
+    following,
+    `${ids.join(", ")} has ended`,
+    "it goes on; see: aether app status",
+    Infinity,
+    async (tell) => {
+      const all = await read();
+      for (const one of all) {
+        const text = stuckText(one);
+        if (text === undefined) continue;
+        const polls = (stuckPolls.get(one.id) ?? 0) + 1;
+        stuckPolls.set(one.id, polls);
+        if (polls % pollsBeforeNote === 0 && goal !== "back") await giveUpIfUnrunnable(following, one);
+        if (polls === pollsBeforeNote) tell(`note: ${text}`);
+      }
+      const isOver = all.every(({ state }) => isFinal(state));
+      const rests =
+        goal === "rest" &&
+        all.some(isResting) &&
+        all.every((one) => isResting(one) || ["holding", "completed"].includes(one.state));
+      return isOver || rests ? { ready: all } : { waiting: newest(all, tell) };
+    },
+  );
+}
+
+/** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */
+export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
+  let [told, last] = [new Set<string>(), ""];
+  const lineOf = (one: DeploymentSummary): string => `${one.id} ${stateText(one)}`;
+  return (all, tell) => {
+    const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
+    const lines = behind.map(lineOf);
+    if (isTerminal)
+      return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
+    const changed = all.map(lineOf).filter((line) => !told.has(line));
+    [told, last] = [new Set(lines), changed.pop() ?? last];
+    for (const line of changed) tell(line);
+    return last;
+  };
+}
+
+const isResting = ({ state, since, until }: DeploymentShown): boolean =>
+  state === "waiting" || ((state === "observing" || state === "holding") && (until ?? Infinity) > since);
+
+/** The error's first line and its hint are about the first. */
+export const causesFirst = <A extends { readonly reason: string }>(all: readonly A[]): readonly A[] =>
+  all.toSorted((a, b) => Number(isTakenAlong(a.reason)) - Number(isTakenAlong(b.reason)));
+
+/** With `-o json` the deployments are printed whatever came of them. */
+async function conclude(
+  { connection, call, shell }: Following,
+  all: readonly DeploymentShown[],
+  goal: Goal,
+  more: object = {},
+): Promise<void> {
+  if (call.output === "json") shell.out(`${JSON.stringify({ ...more, deployments: all })}\n`);
+  const bad = causesFirst(all).filter(
+    ({ state }) => state === "failed" || (goal !== "back" && (state === "rolled-back" || state === "cancelled")),
+  );
+  if (bad[0] !== undefined) {
+    // Several may have waited for one job.
+    const isLast = (one: DeploymentShown): boolean => bad.findLast(({ reason }) => reason === one.reason) === one;
+    const lines = await Promise.all(
+      bad.map(async (one) => [`${one.id} ${stateText(one)}`, ...(isLast(one) ? await lastLines(connection, one) : [])]),
+    );
+    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
+  }
+  if (call.output === "json") return;
+  for (const one of all) {
+    const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;
+    const isClosed = service !== null && service.routes.length > 0 && service.addresses.length === 0;
+    if (isClosed) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
+    shell.out(
+      [`${one.id} ${stateText(one)}`, nextText(one) ?? [], service?.addresses ?? []]
+        .flat()
+        .map((line) => `${line}\n`)
+        .join(""),
+    );
+  }
+}
+
+/** Of the instance that the reason names. */
+async function lastLines(connection: Connection, { workload, reason }: DeploymentShown): Promise<readonly string[]> {
+  const job = /^job (\S+) /.exec(reason)?.[1];
+  const { instances = [], earlier = [] } = (await orNull(readWorkload(connection.api, job ?? workload))) ?? {};
+  const named = [...instances, ...(job === undefined ? earlier : [])].filter(({ name }) => reason.split(/[\s:;]/).includes(name));
+  const culprit = named.find(({ restarts }) => restarts > 0) ?? named[0];
+  return culprit === undefined ? [] : await logTail(connection, culprit);
+}
+
+export async function followToConclusion(
+  following: Following,
+  ids: readonly string[],
+  goal: Goal,
+  more: object = {},
+): Promise<number> {
+  await conclude(following, await followDeployments(following, ids, goal), goal, more);
+  return exit.done;
+}

@@ -1,0 +1,41 @@
+import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import type { Api } from "../../base/context/api.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Paint } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { readDeployments, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { paintState, percent } from "./text.ts";
+
+/** `aether app deployment list` and `aether app history [NAME]`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async ({ api }) => {
+    const deployments = await chosen(api, call);
+    if (call.output === "json") shell.out(`${JSON.stringify({ deployments })}\n`);
+    else if (deployments.length === 0) shell.out("there are no deployments; see: aether deploy --help\n");
+    else shell.out(renderTable(columns(shell.paint), deployments, call.output === "wide", shell.columns));
+    return exit.done;
+  });
+
+async function chosen(api: Api, call: Invocation): Promise<readonly DeploymentSummary[]> {
+  if (call.command.path.at(-1) === "list")
+    return call.switched("all")
+      ? await readDeployments(api)
+      : (await readServices(api)).flatMap(({ deployment }) => deployment ?? []);
+  const names = servicesNamed(await readServices(api), call.args["name"]).map(({ name }) => name);
+  return (await readDeployments(api, names.length === 1 ? names[0] : undefined)).filter(({ service }) => names.includes(service));
+}
+
+const columns = (paint: Paint): readonly Column<DeploymentSummary>[] => [
+  { title: "ID", cell: ({ id }) => id },
+  { title: "APPLICATION", cell: ({ application }) => application, wide: true },
+  { title: "VERSION", cell: ({ version }) => printable(version) || "-" },
+  { title: "STRATEGY", cell: ({ cause, strategy }) => (cause === "deploy" ? strategy : cause), spare: 1 },
+  { title: "STATE", cell: ({ state }) => paintState(state, paint) },
+  { title: "SHARE", cell: ({ split }) => percent(split), right: true, wide: true },
+  { title: "REQUESTED", cell: ({ requestedAt }) => momentText(requestedAt), spare: 2 },
+  { title: "BY", cell: ({ by }) => by, spare: 3 },
+  { title: "REASON", cell: ({ reason }) => printable(reason), long: "cut", narrowsFirst: true },
+];

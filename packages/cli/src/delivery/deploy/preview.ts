@@ -1,0 +1,51 @@
+/** What a blueprint would run. */
+import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
+import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { isHttp, routeText, type Route } from "@aether/core/internal/delivery/routing/spec";
+import { previewText, unpinned, type Unpinned } from "../../workloads/workload/preview.ts";
+
+export interface Previewed extends Unpinned {
+  readonly name: string;
+  readonly routes: readonly Route[];
+}
+
+/** `plan` knows the number of instances that `aether app scale` or a scaling policy has set. */
+export function previewOf({ tenant, services, jobs = [] }: Blueprint, plan?: DeployPlan): readonly Previewed[] {
+  const ofServices = services.map(({ name, workload, settings, content: { routes } }) => {
+    const { spec, sources } = unpinned(workload);
+    const replicas = plan?.services.find((each) => each.name === name)?.total ?? settings.instances;
+    return { name, spec: { ...spec, replicas }, sources, routes };
+  });
+  const ofJobs = jobs.map((job) => {
+    const { spec, sources } = unpinned(job.workload);
+    return { ...declaredJob(job, spec), sources, routes: [] };
+  });
+  return [...ofServices, ...ofJobs].map((one) => ({ ...one, spec: { ...one.spec, ...(tenant !== undefined && { tenant }) } }));
+}
+
+/** Each part ends with an empty line. */
+export const blueprintText = (all: readonly Previewed[]): string =>
+  all
+    .map(({ name, spec, sources, routes }) => {
+      const routed = routes.map(routeLine);
+      return `${name}\n${previewText(spec, { ...sources, routes: routed.join(", ") }).replaceAll(/^(?=.)/gm, "  ")}\n`;
+    })
+    .join("");
+
+function routeLine(route: Route): string {
+  if (!isHttp(route)) return routeText(route);
+  const does = [
+    route.redirectHttps ? "redirects to https" : [],
+    route.redirectHost === undefined ? [] : `redirects to ${route.redirectHost}`,
+    route.stripPrefix ? "strips its path" : [],
+    route.protocol ?? [],
+  ].flat();
+  return `${routeText(route)}${route.tls === undefined ? "" : " with TLS"}${does.length === 0 ? "" : ` (${does.join(", ")})`}`;
+}
+
+/** Of the file alone, each with the name of its service or job. */
+export const fileWarnings = ({ warnings, services, jobs = [] }: Blueprint): readonly string[] => [
+  ...warnings,
+  ...[...services, ...jobs].flatMap(({ name, workload }) => (workload.warnings ?? []).map((warning) => `${name}: ${warning}`)),
+];

@@ -1,0 +1,43 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { followUntil } from "./follow.ts";
+import { readServices, servicesNamed, withApplications } from "./targets.ts";
+
+const patienceMs = 600_000;
+
+/** `aether app remove NAME`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async (connection) => {
+    const [{ api }, name] = [connection, call.arg("name")];
+    const all = await readServices(api);
+    const named = servicesNamed(all, name);
+    const services = named.map((each) => each.name);
+    const isWhole = all.every((each) => each.application !== named[0]?.application || named.includes(each));
+    const jobs = (isWhole ? named[0]?.jobs : undefined)?.map((job) => job.name) ?? [];
+    await confirmByName(
+      shell,
+      `this stops ${[...services, ...jobs].join(", ")} and removes the routes`,
+      name,
+      call.switched("yes"),
+    );
+    for (const service of services)
+      await api.call("DELETE", apiPaths.applications.remove(service), { idempotencyKey: randomUUID() });
+    const state = call.switched("detach")
+      ? "being removed"
+      : await followUntil(
+          { connection, call, shell },
+          `${name} is removed`,
+          "it goes on; see: aether app list",
+          patienceMs,
+          async () => {
+            const left = (await readServices(api)).map((each) => each.name).filter((each) => services.includes(each));
+            return left.length === 0 ? { ready: "removed" } : { waiting: `draining ${left.join(", ")}` };
+          },
+        );
+    printResult(call, shell, { name, services, state }, `${name} is ${state}`);
+    return exit.done;
+  });

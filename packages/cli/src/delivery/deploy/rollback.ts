@@ -1,0 +1,46 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { followToConclusion } from "./follow.ts";
+import { ofOneApplication, post, readServices, servicesNamed, withApplications } from "./targets.ts";
+
+/** `aether app rollback [NAME]`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async (connection) => {
+    const [{ api }, following, to] = [connection, { connection, call, shell }, call.integer("to")];
+    const named = servicesNamed(await readServices(api), call.args["name"], to === undefined ? "application" : "service");
+    const open = named.flatMap(({ deployment }) =>
+      deployment === null || isFinal(deployment.state) || deployment.state === "draining" ? [] : [deployment],
+    );
+    if (open.length > 0 && to === undefined) {
+      for (const { id } of ofOneApplication(open, call)) await post(api, apiPaths.deployments.rollback(id), {});
+      return followToConclusion(
+        following,
+        open.map(({ id }) => id),
+        "back",
+      );
+    }
+    const services = ofOneApplication(named, call);
+    if (services.length === 0) throw new Failure(exit.notFound, "there is no application", "see: aether deploy --help");
+    if (to !== undefined && services.length > 1)
+      throw usage("--to is a release of one service", `name one of ${services.map(({ name }) => name).join(", ")}`);
+    const ids = [];
+    for (const { name } of to === undefined ? releasedLast(services) : services) {
+      const { answer } = await post(api, apiPaths.applications.revert(name), { to });
+      ids.push((answer as { deployment: string }).deployment);
+    }
+    return followToConclusion(following, ids, "end");
+  });
+
+/** Whoever types this just after a deployment was rolled back by itself does not mean the release that has saved them. */
+function releasedLast(services: readonly ServiceShown[]): readonly ServiceShown[] {
+  const last = Math.max(...services.map(({ deployment }) => deployment?.requestedAt ?? 0));
+  const newest = services.filter(({ deployment }) => (deployment?.requestedAt ?? 0) === last);
+  const undone = newest.find(({ deployment }) => deployment?.state === "rolled-back" || deployment?.state === "cancelled");
+  if (undone === undefined || undone.previous === null) return newest;
+  const { name, release, previous, deployment } = undone;
+  const hint = `to go further back: aether app rollback ${name} --to ${previous}`;
+  throw new Failure(exit.rejected, `${deployment?.id} was taken back already, and ${name} runs release ${release}`, hint);
+}

@@ -1,0 +1,57 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { totalMax } from "@aether/core/internal/delivery/release/release";
+import type { Api } from "../../base/context/api.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { followUntil } from "./follow.ts";
+import { post, readService, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { scaledText } from "./text.ts";
+
+const patienceMs = 600_000;
+
+/** `aether app scale SERVICE --instances N`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async (connection) => {
+    const [{ api }, total = 0] = [connection, call.integer("instances")];
+    if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
+    const name = await serviceMeant(api, call.arg("service"));
+    await post(api, apiPaths.applications.scale(name), { total, floor: total, cause: call.text("reason") ?? "set by hand" });
+    const what = `${name} has ${counted(total, "instance")}`;
+    const service = call.switched("detach")
+      ? await readService(api, name)
+      : await followUntil({ connection, call, shell }, what, "it goes on; see: aether app list", patienceMs, async () => {
+          const now = await readService(api, name);
+          const waiting = now.trouble === null ? await surplusText(api, now) : printable(now.trouble);
+          return waiting === null ? { ready: now } : { waiting: `${name}: ${waiting}` };
+        });
+    printResult(call, shell, service, scaledText(service));
+    return exit.done;
+  });
+
+/** Also by its application's name, or by the coordinates GROUP:NAME:VERSION of a slice. */
+async function serviceMeant(api: Api, given: string): Promise<string> {
+  const name = /^[\w.-]+:([\w.-]+):[^:]+$/.exec(given)?.[1] ?? given;
+  const all = await readServices(api);
+  const isKnown = all.some((each) => each.name === name || each.application === name);
+  // The cluster says what to do with a workload that is no service.
+  if (!isKnown && /^[a-z][a-z0-9-]{0,31}$/.test(name) && (await orNull(readWorkload(api, name))) !== null) return name;
+  const names = servicesNamed(all, name, "service").map((each) => each.name);
+  if (names[0] === undefined || names.length > 1) throw usage(`${name} has several services`, `name one of ${names.join(", ")}`);
+  return names[0];
+}
+
+async function surplusText(api: Api, { sides }: ServiceShown): Promise<string | null> {
+  const counts = await Promise.all(
+    sides.map(
+      async ({ workload, desired }) =>
+        ((await orNull(readWorkload(api, workload)))?.instances.filter(({ state }) => state !== "unknown").length ?? 0) - desired,
+    ),
+  );
+  const surplus = counts.reduce((sum, count) => sum + Math.max(0, count), 0);
+  return surplus === 0 ? null : `draining ${counted(surplus, "instance")}`;
+}

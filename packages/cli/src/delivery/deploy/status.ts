@@ -1,0 +1,76 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
+import type { Judgement } from "@aether/core/internal/delivery/deployment/judge";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import type { Api } from "../../base/context/api.ts";
+import { poll } from "../../base/context/poll.ts";
+import { orNull } from "../../base/placement/read.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { clearScreen } from "../../base/terminal/screen.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { deploymentsNamed, readDeployment, withApplications } from "./targets.ts";
+import { countsText, nextText, stateText, statusText, stuckText } from "./text.ts";
+
+/** `live`: the counts of this moment. */
+type Status = DeploymentShown & { readonly live: Judgement | null };
+
+/** `aether app status` and `aether app deployment show`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async ({ api }) => {
+    const isShow = call.command.path.at(-1) === "show";
+    const named = await deploymentsNamed(api, call.args["name"]);
+    const read = () => Promise.all(named.map(({ id }) => readStatus(api, id)));
+    const text = (all: readonly Status[]): string =>
+      call.output === "json"
+        ? `${JSON.stringify({ deployments: all })}\n`
+        : all.map((one) => textOf(one, isShow, shell)).join("\n");
+    if (isShow || !call.switched("watch")) {
+      shell.out(text(await read()));
+      return exit.done;
+    }
+    const isScreen = shell.outIsTerminal && call.output !== "json";
+    for await (const { now, before = [] } of poll(shell, read)) {
+      if (isScreen) shell.out(clearScreen + text(now));
+      else if (gist(now) !== gist(before))
+        shell.out(call.output === "json" || before.length === 0 ? text(now) : `\n${text(now)}`);
+      if (now.every(({ state }) => isFinal(state))) break;
+    }
+    return exit.done;
+  });
+
+async function readStatus(api: Api, id: string): Promise<Status> {
+  const deployment = await readDeployment(api, id);
+  const traffic = isFinal(deployment.state)
+    ? null
+    : await orNull(api.call<{ judgement: Judgement | null }>("GET", apiPaths.deployments.traffic(id)));
+  return { ...deployment, live: traffic?.judgement ?? null };
+}
+
+/** Into a file or a pipe it writes when this changes, and not for each request. */
+const gist = (all: readonly Status[]): string => all.map((one) => `${stateText(one)} ${one.timeline.at(-1)?.at}`).join();
+
+function textOf(status: Status, withTimeline: boolean, shell: Shell): string {
+  const next = status.state === "observing" ? undefined : (nextText(status) ?? stuckText(status));
+  const parts = [
+    statusText(status, status.live, shell.paint),
+    withTimeline ? renderTable(timelineColumns, status.timeline, false, shell.columns) : [],
+    next === undefined ? [] : `${next}\n`,
+  ];
+  return parts.flat().join("\n");
+}
+
+const timelineColumns: readonly Column<DeploymentShown["timeline"][number]>[] = [
+  { title: "TIME", cell: ({ at }) => momentText(at) },
+  { title: "STEP", cell: ({ step }) => String(step), right: true },
+  { title: "WHAT", cell: ({ what }) => what },
+  {
+    title: "DETAIL",
+    cell: ({ text, by, judgement }) =>
+      judgement === undefined ? `${printable(text)}${by === null ? "" : ` (${by})`}` : countsText(judgement),
+    long: "wrap",
+  },
+];

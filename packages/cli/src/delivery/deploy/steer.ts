@@ -1,0 +1,38 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import type { Run } from "../../base/terminal/command.ts";
+import { followToConclusion } from "./follow.ts";
+import { deploymentsNamed, ofOneApplication, post, withApplications } from "./targets.ts";
+
+type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
+
+/** `aether app promote|cancel|complete|pause|resume [NAME]`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async (connection) => {
+    const { api } = connection;
+    const verb = call.command.path[1] === "cancel" ? "rollback" : (call.command.path[1] as Verb);
+    const all = ofOneApplication(await deploymentsNamed(api, call.args["name"]), call);
+    const body = {
+      reason: call.text("reason"),
+      ...(verb === "promote" && { full: call.switched("full"), force: call.switched("force") }),
+    };
+    for (const { id } of addressed(all, verb)) await post(api, apiPaths.deployments[verb](id), body);
+    const waits = verb === "complete" || (verb !== "pause" && verb !== "rollback" && call.switched("wait"));
+    const goal = verb === "rollback" ? "back" : waits ? "end" : "rest";
+    return followToConclusion(
+      { connection, call, shell },
+      all.map(({ id }) => id),
+      goal,
+    );
+  });
+
+/**
+ * Of services that are released together, some may be at 100 % already. One that cannot complete is refused before the others do;
+ * one that cannot pause, after.
+ */
+function addressed(all: readonly DeploymentSummary[], verb: Verb): readonly DeploymentSummary[] {
+  const behind = all.filter(({ state }) => state !== "holding" && state !== "draining");
+  if (verb === "promote") return behind.length === 0 ? all : behind;
+  if (verb === "pause") return all.toSorted((a, b) => Number(a.state === "waiting") - Number(b.state === "waiting"));
+  return verb === "complete" ? [...new Set([...behind, ...all])] : all;
+}

@@ -1,0 +1,84 @@
+/** A deployment that no node of the cluster can ever run fails at once, and does not wait for its deadline. */
+import type { Sample } from "@aether/core/internal/cluster/agent/routes";
+import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DeploymentShown, DeployPlan } from "@aether/core/internal/delivery/application/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { Api } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { ownTenant } from "../../base/pki/person.ts";
+import { readActiveAgents, readNodes } from "../../base/nodes/roster.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { post } from "./targets.ts";
+
+interface Deploying {
+  readonly connection: Connection;
+  readonly call: Invocation;
+  readonly shell: Shell;
+}
+
+/** Who names a time, or does not follow it, may know of nodes that are still to come. */
+const waitsOnPurpose = (call: Invocation): boolean => call.switched("detach") || call.duration("timeout") !== undefined;
+
+/** Before anything is uploaded. An agent that is expected counts. */
+export async function checkAgents({ connection: { api, context }, call, shell }: Deploying, plan: DeployPlan): Promise<void> {
+  // A tenant's people do not see nodes.
+  if (plan.services.every(({ total }) => total === 0) || (await ownTenant(context)) !== undefined) return;
+  const listed = await orNull(readNodes(api, { role: "agent", labels: [] }));
+  if (listed === null || listed.nodes.some(({ agent }) => agent?.revoked !== true)) return;
+  const message = "workloads run on agents, and this cluster has none";
+  const hint = "add one: aether cluster scale --agents 1";
+  if (call.switched("dry-run") || waitsOnPurpose(call)) return shell.err(`warning: ${message}; ${hint}\n`);
+  throw new Failure(exit.notReady, `${message}; nothing was changed`, hint);
+}
+
+const unmatched = "change its [services.constraints], or give a node what they ask for: aether node label NODE KEY=VALUE";
+const missing = "install what is missing on a node, or change the blueprint; then deploy again";
+
+const lacks = ["program", "user", "folder", "driver", "container", "vm", "qemu", "firecracker", "virtiofs"];
+
+/** By the reason that a node does not bid: those that neither time nor other workloads change. */
+const remedies: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(["pool", "class", "node", "labels"].map((reason) => [reason, unmatched])),
+  ...Object.fromEntries(lacks.map((reason) => [reason, missing])),
+  isolation: "mend that on a node, accept the risk, or use a container; then deploy again",
+  "level-6": "upgrade the agents (docs/upgrades.md), or leave the key out; then deploy again",
+};
+
+/** Rolls it back, so that the corrected blueprint does not queue behind it, and throws. Returns if some node may still take it. */
+export async function giveUpIfUnrunnable(
+  { connection: { api }, call }: Deploying,
+  { id, workload, state }: DeploymentShown,
+): Promise<void> {
+  if (state !== "preparing" || call.command.path.length > 1 || waitsOnPurpose(call)) return;
+  const shown = await orNull(readWorkload(api, workload));
+  const reasons = shown?.waiting?.reasons ?? [];
+  if (shown === null || shown.instances.length > 0 || reasons.length === 0) return;
+  const hints = await Promise.all(reasons.map(async ({ reason }) => remedies[reason] ?? (await oversized(api, reason, shown))));
+  if (hints.includes(undefined)) return;
+  await post(api, apiPaths.deployments.rollback(id), { reason: "no node can run it" });
+  const lines = [`${id} is rolled back: no node can run it`, ...reasons.map(({ text }) => `  ${printable(text)}`)];
+  throw new Failure(exit.failed, lines.join("\n"), [...new Set(hints)].join("; "));
+}
+
+/** The remedy if one instance asks for more than any node has in all. A node that is merely full may get room, and so may an unknown one. */
+async function oversized(api: Api, reason: string, { spec }: WorkloadShown): Promise<string | undefined> {
+  if (reason !== "cpu" && reason !== "memory") return undefined;
+  const names = ((await orNull(readActiveAgents(api))) ?? []).map(({ name }) => name);
+  if (names.length === 0 || names.length > samplesMax) return undefined;
+  const path = `${apiPaths.agents.telemetry}?names=${names.join(",")}`;
+  const { samples = [] } = (await orNull(api.call<{ readonly samples: readonly Sample[] }>("GET", path))) ?? {};
+  const { cpuMillis, memoryBytes } = spec.template.resources;
+  const tooSmall = samples.filter(({ telemetry }) => {
+    const [has, asked] =
+      reason === "cpu" ? [telemetry?.cpu.count, cpuMillis / 1_000] : [telemetry?.memory.totalBytes, memoryBytes];
+    return typeof has === "number" && has < asked;
+  });
+  return tooSmall.length === names.length
+    ? `no node has that much ${reason}: lower it in the blueprint; see: aether node top`
+    : undefined;
+}

@@ -1,0 +1,79 @@
+/** `aether service list|show`. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { addressText } from "@aether/core/internal/kernel/address";
+import { nearest } from "@aether/core/internal/kernel/nearest";
+import type { ServiceShown, ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
+import { Name } from "@aether/core/internal/workloads/spec/spec";
+import { allItems, type ListRoute } from "../../base/context/list-items.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { checked } from "../../workloads/tenancy/change.ts";
+import { factLines } from "../../workloads/workload/spec-text.ts";
+import { withServices } from "./with-services.ts";
+
+type Instance = ServiceShown["instances"][number];
+
+const servicesRoute: ListRoute<ServiceSummary> = { path: apiPaths.services.list, name: "services", idOf: ({ name }) => name };
+
+const portsText = (ports: ServiceSummary["ports"]): string =>
+  ports.map(({ name, port }) => (port === null ? name : `${name}=${port}`)).join(", ") || "-";
+
+const columns: readonly Column<ServiceSummary>[] = [
+  { title: "NAME", cell: ({ name }) => name },
+  { title: "DNS NAME", cell: ({ dnsName }) => dnsName },
+  { title: "LISTED", cell: ({ listed }) => String(listed), right: true },
+  { title: "POOL", cell: ({ pool }) => pool, wide: true },
+  { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
+  { title: "PORTS", cell: ({ ports }) => portsText(ports), long: "wrap" },
+];
+
+const instanceColumns: readonly Column<Instance>[] = [
+  { title: "DNS NAME", cell: ({ dnsName }) => dnsName },
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "ADDRESS", cell: ({ host, ports }) => (host === null ? "-" : addressText({ host, port: ports[0]?.port ?? 0 })) },
+  { title: "PORTS", cell: ({ ports }) => portsText(ports), wide: true },
+];
+
+export const list = withServices(async (api, call, shell) => {
+  const { index, items } = await allItems(api, servicesRoute);
+  const table = renderTable(columns, items, call.output === "wide", shell.columns).trimEnd();
+  printResult(
+    call,
+    shell,
+    { index, services: items },
+    items.length === 0 ? "there is no service; a workload with [[ports]] is one" : table,
+  );
+  return exit.done;
+});
+
+export const show = withServices(async (api, call, shell) => {
+  const typed = call.arg("name");
+  const name = checked(
+    call,
+    `the name ${JSON.stringify(typed)}`,
+    Name,
+    typed.toLowerCase().replace(/\.service(?:\.aether\.?)?$/, ""),
+  );
+  const service = await api.call<ServiceShown>("GET", apiPaths.services.get(name)).catch(async (error: unknown) => {
+    if (!(error instanceof Failure) || !error.message.startsWith("there is no service")) throw error;
+    const meant = nearest(name, (await allItems(api, servicesRoute, { limit: 5_000 })).items.map(servicesRoute.idOf));
+    throw meant == null ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
+  });
+  const facts = factLines({
+    service: service.dnsName,
+    ...(service.addresses !== undefined && { address: service.addresses.join(", ") }),
+    ...(service.tenant !== null && { tenant: service.tenant }),
+    pool: service.pool,
+    ports: portsText(service.ports),
+  });
+  const table = renderTable(instanceColumns, service.instances, call.output === "wide", shell.columns).trimEnd();
+  printResult(
+    call,
+    shell,
+    service,
+    `${facts}\n${service.instances.length === 0 ? `no instance runs; see: aether workload show ${name}` : table}`,
+  );
+  return exit.done;
+});

@@ -1,0 +1,9 @@
+import type { Api } from "../../base/context/api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export const withServices =
+  (use: (api: Api, call: Invocation, shell: Shell) => Promise<number>): Run =>
+  (call, shell) =>
+    withFeature("services", call, shell, ({ api }) => use(api, call, shell), 4);

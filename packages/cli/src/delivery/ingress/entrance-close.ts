@@ -1,0 +1,26 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Written } from "../../base/context/api.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { readEntrances, withEntrances } from "./entrances.ts";
+
+/** `aether ingress close NODE`. */
+export const run: Run = (call, shell) =>
+  withEntrances(call, shell, async ({ api }) => {
+    const [node, closed] = [call.arg("node"), !call.switched("detach")];
+    const { index } = await api.call<Written>("DELETE", apiPaths.entrances.close(node), { idempotencyKey: randomUUID() });
+    const hint = `the order stands; see: aether node show ${node}`;
+    if (closed)
+      await waitFor(
+        { what: `entrance ${node} is closed`, withinMs: call.duration("timeout") ?? 60_000, everyMs: 100, hint },
+        async () =>
+          (await readEntrances(api)).entrances.some((one) => one.node === node)
+            ? { waiting: "it has not confirmed it" }
+            : { ready: null },
+      );
+    printResult(call, shell, { node, index, closed }, `entrance ${node} is ${closed ? "closed" : "closing"}`);
+    return exit.done;
+  });

@@ -1,0 +1,56 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import type { Api, ClusterAnswer } from "../../base/context/api.ts";
+import { requireLevel } from "../../base/context/require-level.ts";
+import { readActiveAgents } from "../../base/nodes/roster.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { localDefaults, machineDefaults, withFlags } from "./entrance-settings.ts";
+import { entranceTable, readEntrances, warnOf, withEntrances } from "./entrances.ts";
+
+/** `aether ingress open NODE…`. */
+export const run: Run = (call, shell) => {
+  const named = [...new Set(call.texts("node"))];
+  if (named.length > 0 === call.switched("all")) throw usage("name nodes, or give --all", "see: aether node list");
+  return withEntrances(call, shell, async ({ api }) => {
+    const nodes = named.length > 0 ? named : (await readActiveAgents(api)).map(({ name }) => name);
+    await open(api, call, nodes);
+    const own = async () => (await readEntrances(api)).entrances.filter(({ node }) => nodes.includes(node));
+    const waiting = {
+      what: "the entrances serve",
+      withinMs: call.duration("timeout") ?? 60_000,
+      everyMs: 100,
+      hint: "see: aether ingress list",
+    };
+    const entrances = call.switched("detach") ? await own() : await waitFor(waiting, async () => progressOf(await own()));
+    printResult(call, shell, { entrances }, nodes.length === 0 ? "no node has an agent" : entranceTable(entrances, call, shell));
+    warnOf(entrances, shell);
+    return exit.done;
+  });
+};
+
+async function open(api: Api, call: Invocation, nodes: readonly string[]): Promise<void> {
+  const isLocal = (await api.call<ClusterAnswer>("GET", apiPaths.cluster.get)).provider === "local";
+  const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
+  for (const node of nodes) {
+    const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : machineDefaults));
+    await requireLevel(api, 6, ...level6Flags(settings));
+    await api.call("PUT", apiPaths.entrances.open(node), { body: settings, idempotencyKey: randomUUID() });
+    all.set(node, settings);
+  }
+}
+
+function progressOf(entrances: readonly EntranceShown[]) {
+  const failed = entrances.find(({ state }) => state === "failed");
+  const hint = "its agent keeps trying; open it again with other settings, or close it";
+  if (failed !== undefined) throw new Failure(exit.failed, `entrance ${failed.node}: ${printable(failed.message)}`, hint);
+  const late = entrances.find(({ state }) => state !== "serving");
+  return late === undefined
+    ? { ready: entrances }
+    : { waiting: `${late.node} is ${late.state}${late.message && `: ${printable(late.message)}`}` };
+}

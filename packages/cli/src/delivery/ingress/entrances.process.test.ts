@@ -1,0 +1,177 @@
+/** Traffic through both proxies of a local cluster. The tests build on each other. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { Agent } from "node:http";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { connect } from "node:tls";
+import { afterAll, describe, expect, it } from "vitest";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
+import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
+import type { Routing, Tls } from "@aether/core/internal/delivery/routing/spec";
+import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
+import { freePort, get, routingOf, sideOf, startInstance } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { connectContext } from "../../base/context/connection.ts";
+import { chooseContext, readContexts } from "../../base/context/contexts.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { Operator } from "../../testing/operator.ts";
+import { hasPebble, startPebble } from "./testing/pebble.ts";
+
+const installed = (await haproxyObstacle()) === null ? "haproxy" : "builtin";
+const operator = new Operator("entrances", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+const [a, b] = [await startInstance("a"), await startInstance("b")];
+let entrances: readonly EntranceShown[] = [];
+
+afterAll(async () => {
+  for (const instance of [a, b]) instance.kill();
+  await operator.dispose();
+});
+
+async function aether(line: string, code: number = exit.done): Promise<string> {
+  const ended = await operator.run(...line.split(" "));
+  expect(ended.code, ended.stdout + ended.stderr).toBe(code);
+  return ended.stdout + ended.stderr;
+}
+
+async function call<A>(method: "GET" | "POST", path: string, body?: unknown): Promise<A> {
+  const connection = await connectContext(chooseContext(await readContexts(operator.home), undefined, undefined));
+  return connection.api.call<A>(method, path, { body }).finally(() => connection.close());
+}
+
+const behind = async () =>
+  (await call<{ routings: RoutingShown[] }>("GET", "/v1/routings")).routings.flatMap((one) => one.behind);
+
+async function route(routing: Routing, expected: readonly string[] = []): Promise<void> {
+  await call("POST", "/v1/commands", SetRouting.of("shop", { routing }));
+  await expect.poll(behind).toEqual(expected);
+}
+
+const answers = (agent: Agent | false = false) =>
+  Promise.all(entrances.map(async ({ host, settings }) => (await get({ host, port: settings.httpPort, agent })).body));
+
+function signalAgent(name: string, signal: "SIGSTOP" | "SIGCONT"): void {
+  const target = operator.instances("agent-instances").find((one) => one.name === name)?.process;
+  process.kill(target?.pid ?? NaN, signal);
+}
+
+describe("entrances", () => {
+  it("open with one command, each on an address of its own", async () => {
+    await aether(`cluster bootstrap --config ${operator.file}`);
+    await aether("cluster scale --agents 2");
+    expect(await aether("routes list")).toContain("aether ingress open NODE");
+    await aether("entrance open a1 --proxy builtin");
+    entrances = (await operator.json<{ entrances: EntranceShown[] }>("entrance", "open", "--all")).entrances;
+    expect(entrances).toMatchObject([
+      { node: "a1", state: "serving", proxy: "builtin", host: "127.0.0.1" },
+      { node: "a2", state: "serving", proxy: installed, host: "127.0.0.2" },
+    ]);
+  });
+
+  it("switch kept-alive connections by the time that a revision is confirmed", async () => {
+    const agent = new Agent({ keepAlive: true });
+    for (const live of [a, b, a]) {
+      await route(routingOf([a, b].map((one) => sideOf(one.id, one === live ? 10_000 : 0, one))));
+      expect(await answers(agent)).toEqual([live.id, live.id]);
+    }
+    agent.destroy();
+    expect(await aether("routes list")).toMatch(new RegExp(`shop +${entrances[0]?.url}/ +a +100% +1 +-\n +b +0% +1`));
+  });
+
+  it("wait for one whose agent hangs, which serves on meanwhile", async () => {
+    signalAgent("a2", "SIGSTOP");
+    try {
+      await route(routingOf([sideOf("b", 10_000, b)]), ["a2"]);
+      expect(await answers()).toEqual(["b", "a"]);
+    } finally {
+      signalAgent("a2", "SIGCONT");
+    }
+    await expect.poll(behind).toEqual([]);
+    expect(await answers()).toEqual(["b", "b"]);
+  });
+});
+
+/** The serial numbers that the entrances show for this name, if this authority has signed for it. */
+const serials = (servername: string, ca: string) =>
+  Promise.all(
+    entrances.map(
+      ({ host, settings }) =>
+        new Promise<string>((resolve) => {
+          const socket = connect({ host, port: settings.httpsPort, servername, ca }).on("error", () => resolve("none"));
+          socket.on("secureConnect", () => resolve(socket.end().getPeerX509Certificate()?.serialNumber ?? "none"));
+        }),
+    ),
+  );
+
+async function oneNewCertificate(host: string, ca: string, before = "none"): Promise<string> {
+  const isNew = ([first, second]: string[]): boolean => first === second && first !== before && first !== "none";
+  await expect.poll(async () => isNew(await serials(host, ca))).toBe(true);
+  return (await serials(host, ca))[0] ?? "";
+}
+
+describe("all entrances show one certificate", () => {
+  const secure = (host: string, tls: Tls) => route(routingOf([sideOf("b", 10_000, b)], { routes: [{ host, path: "/", tls }] }));
+
+  it("that the cluster's own authority has signed", async () => {
+    await secure("shop.test", "cluster");
+    await oneNewCertificate("shop.test", await aether("tls ca"));
+  });
+
+  it("that covers all names of a wildcard", async () => {
+    await secure("*.shop.test", "cluster");
+    await oneNewCertificate("eu.shop.test", await aether("tls ca"));
+  });
+
+  it("that the operator gave as a secret, and the next when the secret changes", async () => {
+    const [ca, file] = [await deriveCa("s".repeat(32), "own"), join(operator.folder, "own.pem")];
+    await secure("own.test", { secret: "tls/own" });
+    let serial = "none";
+    for (const _ of [1, 2]) {
+      const { certificate, key } = await ca.issueEdge(["own.test"], 9);
+      writeFileSync(file, `${certificate}\n${key}`);
+      await aether(`secret set tls/own @${file}`);
+      serial = await oneNewCertificate("own.test", ca.certificate, serial);
+    }
+  });
+
+  it.skipIf(!hasPebble)("that an ACME server has issued, and renew it", async () => {
+    const { directory, caFile, root } = await startPebble(operator.folder, entrances[0]?.settings.httpPort ?? 0);
+    await secure("acme.test", "acme");
+    await expect.poll(() => aether("tls list")).toContain("no ACME server is named");
+    await aether(`tls acme ${directory} --agree-terms --email ops@example.com --ca ${caFile}`);
+    const first = await oneNewCertificate("acme.test", root).catch(async () => expect.fail(await aether("tls list")));
+    expect(await aether("tls renew acme.test")).toContain("lasts until");
+    await oneNewCertificate("acme.test", root, first);
+    expect(await aether("events")).not.toContain("PRIVATE KEY");
+  });
+});
+
+describe("an entrance", () => {
+  it("believes the balancer that it is told of", async () => {
+    await aether("entrance open a1 a2 --trusted-proxy 127.0.0.0/8 --max-header-size 64KiB --idle-timeout 10m");
+    await route(routingOf([sideOf("b", 10_000, b)], { routes: [{ host: "*", path: "/", redirectHttps: true }] }));
+    const statuses = (headers: Record<string, string>) =>
+      Promise.all(entrances.map(async ({ host, settings }) => (await get({ host, port: settings.httpPort, headers })).status));
+    expect(await statuses({ cookie: "x".repeat(60_000) })).toEqual([308, 308]);
+    expect(await statuses({ "x-forwarded-proto": "https" })).toEqual([200, 200]);
+  });
+
+  it("with the built-in proxy refuses gRPC and the PROXY protocol by name", async () => {
+    const file = join(operator.folder, "rpc.toml");
+    writeFileSync(file, 'name = "rpc"\n[[services]]\ncommand = ["true"]\nroutes = [{ host = "rpc.test", protocol = "grpc" }]\n');
+    expect(await aether(`deploy ${file}`, exit.rejected)).toContain("a1 runs the built-in proxy, which cannot serve gRPC");
+    expect(await aether("entrance open a1 --proxy-protocol on", exit.rejected)).toContain("cannot serve the PROXY protocol");
+  });
+
+  it("says why it cannot listen, and closes", async () => {
+    const port = await freePort();
+    const other = createServer().listen(port, "127.0.0.2");
+    await once(other, "listening");
+    expect(await aether(`entrance open a2 --http-port ${port}`, exit.failed)).toContain("another program has that port");
+    other.close();
+    await aether("entrance close a1");
+    await expect(get({ port: entrances[0]?.settings.httpPort })).rejects.toThrow("ECONNREFUSED");
+    await aether("entrance close a1", exit.notFound);
+  });
+});

@@ -1,0 +1,40 @@
+/** What the commands about traffic share. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import type { Api } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+
+export const noEntrance = "no node is an entrance; to make one: aether ingress open NODE";
+
+export const withEntrances = (
+  call: Invocation,
+  shell: Shell,
+  use: (connection: Connection) => Promise<number>,
+): Promise<number> => withFeature("entrances", call, shell, use, 4);
+
+export const readEntrances = (api: Api) =>
+  api.call<{ readonly index: number; readonly entrances: readonly EntranceShown[] }>("GET", apiPaths.entrances.list);
+
+const columns: readonly Column<EntranceShown>[] = [
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "PROXY", cell: ({ proxy }) => proxy ?? "-" },
+  { title: "URL", cell: ({ url }) => url ?? "-" },
+  { title: "HTTPS", cell: ({ settings }) => String(settings.httpsPort), right: true },
+  { title: "VIRTUAL", cell: ({ settings }) => settings.virtual?.address ?? "-", spare: 1 },
+  { title: "BALANCERS", cell: ({ settings }) => settings.loadBalancers?.join(",") ?? "-", wide: true },
+  { title: "TRUSTS", cell: ({ settings }) => settings.trustedProxies?.join(",") || "-", wide: true },
+  { title: "LISTENS", cell: ({ settings }) => settings.address, wide: true },
+];
+
+export const entranceTable = (entrances: readonly EntranceShown[], call: Invocation, shell: Shell): string =>
+  renderTable(columns, entrances, call.output === "wide", shell.columns).trimEnd();
+
+export function warnOf(entrances: readonly EntranceShown[], shell: Shell): void {
+  for (const { node, message } of entrances) if (message !== "") shell.err(`warning: ${node}: ${printable(message)}\n`);
+}

@@ -1,0 +1,43 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
+import { allItems, type ListRoute } from "../../base/context/list-items.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
+import { urlOf } from "./url.ts";
+
+type Row = RoutingShown & { readonly urls: readonly string[] };
+
+const routingsRoute: ListRoute<RoutingShown> = { path: apiPaths.routings.list, name: "routings", idOf: ({ service }) => service };
+const lines = (texts: readonly string[]): string => texts.join("\n") || "-";
+
+const columns: readonly Column<Row>[] = [
+  { title: "SERVICE", cell: ({ service }) => service },
+  { title: "URL", cell: ({ urls }) => lines(urls) },
+  { title: "SIDE", cell: ({ sides }) => lines(sides.map(({ name }) => name)) },
+  { title: "SHARE", cell: ({ sides }) => lines(sides.map(({ weight }) => `${weight / 100}%`)), right: true },
+  { title: "INSTANCES", cell: ({ sides }) => lines(sides.map(({ instances }) => String(instances.length))), right: true },
+  { title: "WAITS FOR", cell: ({ behind }) => behind.join(",") || "-", long: "cut" },
+  { title: "REVISION", cell: ({ revision }) => String(revision), right: true, wide: true },
+  {
+    title: "RULES",
+    cell: ({ rules }) => lines(rules.map(({ by, name, value, side }) => `${by} ${name}=${value}: ${side}`)),
+    wide: true,
+  },
+  { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
+];
+
+/** `aether ingress route list`. */
+export const run: Run = (call, shell) =>
+  withEntrances(call, shell, async ({ api }) => {
+    const [{ index, items }, { entrances }] = await Promise.all([allItems(api, routingsRoute, {}), readEntrances(api)]);
+    const routings = items.map((routing) => ({ ...routing, urls: routing.routes.map((route) => urlOf(route, entrances)) }));
+    const table = renderTable(columns, routings, call.output === "wide", shell.columns).trimEnd();
+    printResult(call, shell, { index, routings }, routings.length === 0 ? "there are no routes" : table);
+    if (!entrances.some(({ state }) => state === "serving"))
+      shell.err(`warning: ${entrances.length === 0 ? noEntrance : "no entrance serves; see: aether ingress list"}\n`);
+    warnOf(entrances, shell);
+    return exit.done;
+  });

@@ -1,0 +1,33 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
+import { poll } from "../../base/context/poll.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { clearScreen } from "../../base/terminal/screen.ts";
+import { headline, scalingText } from "./text.ts";
+
+/** `aether app autoscale SERVICE`. */
+export const run: Run = (call, shell) =>
+  withFeature(
+    "applications",
+    call,
+    shell,
+    async ({ api }) => {
+      const read = () => api.call<ScalingShown>("GET", apiPaths.scaling.get(call.arg("service").toLowerCase()));
+      const text = (shown: ScalingShown): string =>
+        call.output === "json" ? `${JSON.stringify(shown)}\n` : scalingText(shown, shell.columns);
+      if (!call.switched("watch")) {
+        shell.out(text(await read()));
+        return exit.done;
+      }
+      for await (const { now, before } of poll(shell, read)) {
+        if (call.output !== "json" && shell.outIsTerminal) shell.out(clearScreen + text(now));
+        else if (now.total !== before?.total || now.live?.rule !== before.live?.rule)
+          shell.out(call.output === "json" ? text(now) : `${momentText(Date.now())}  ${headline(now)}\n`);
+      }
+      return exit.done;
+    },
+    4,
+  );

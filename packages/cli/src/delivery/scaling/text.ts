@@ -1,0 +1,56 @@
+/** A service's scaling in words. */
+import { judgedMin } from "@aether/core/internal/delivery/scaling/forecast";
+import type { ScalingLive, ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
+import { rounded, seconds } from "@aether/core/internal/delivery/scaling/rules";
+import { counted } from "../../base/terminal/counted.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { chart } from "./chart.ts";
+
+function why({ policy, live }: ScalingShown): string {
+  if (policy === null) return "it does not scale by itself; to turn that on, add [scaling] with max_instances to its blueprint";
+  return live === null ? "the leader has no figures yet" : `${live.rule}: ${live.figures}`;
+}
+
+export const headline = (shown: ScalingShown): string =>
+  `${shown.service} has ${counted(shown.total, "instance")}; ${why(shown)}`;
+
+export function scalingText(shown: ScalingShown, columns: number | undefined): string {
+  const { service, total, floor, ceiling, policy, scaled, live } = shown;
+  const lines = [
+    `${service} has ${counted(total, "instance")}${live === null ? "" : `, ${live.ready} ready`}` +
+      (ceiling === null ? "" : ` (floor ${floor}, ceiling ${ceiling})`),
+    `now          ${why(shown)}`,
+    ...(scaled === null ? [] : [`last change  ${momentText(scaled.at)} by ${scaled.by}: ${printable(scaled.cause)}`]),
+  ];
+  if (policy === null || live === null) return `${lines.join("\n")}\n`;
+  const table: readonly Column<ScalingLive["rules"][number]>[] = [
+    { title: "RULE", cell: ({ name }) => name },
+    { title: "TARGET", cell: ({ target }) => target },
+    { title: `LAST ${seconds(policy.stableMs)}`, cell: ({ stable }) => stable, right: true },
+    { title: `LAST ${seconds(policy.panicMs)}`, cell: ({ panic }) => panic, right: true },
+    { title: "NEEDS", cell: ({ needs }) => (needs === null ? "-" : rounded(needs)), right: true },
+  ];
+  const model = policy.model === null ? "" : ` (${printable(policy.model.name)})`;
+  const drawn = chart(live.history.needs, live.forecast.values, columns);
+  return [
+    ...lines,
+    `forecast     ${forecastText(live)}${model}`,
+    "",
+    renderTable(table, live.rules, false, columns) + (drawn.length === 0 ? "" : `\n${drawn.join("\n")}\n`),
+  ].join("\n");
+}
+
+function forecastText({ history, forecast: { state, fault, values, judged, loss, smoothingLoss } }: ScalingLive): string {
+  const peak = `up to ${rounded(Math.max(0, ...values))} instances in the next 15 minutes`;
+  const record = `its loss over the last day is ${loss.toPrecision(2)}, smoothing's ${smoothingLoss.toPrecision(2)}`;
+  return {
+    off: "off",
+    filling: `none yet: it needs two hours of load, and has ${counted(history.needs.filter((need) => need !== null).length, "minute")}`,
+    failed: `none, because ${printable(fault ?? "")}; the rules go on`,
+    "on trial": `${peak}; not used yet: ${judged} of ${judgedMin} forecasts are judged`,
+    behind: `${peak}; not used: ${record}`,
+    acting: `${peak}; in use: ${record}`,
+  }[state];
+}

@@ -1,0 +1,72 @@
+/** `aether chassis list|show`. */
+import { GroupName } from "@aether/core/internal/kernel/labels";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { rangesText } from "@aether/core/internal/fencing/chassis/ranges";
+import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
+import type { Api } from "../../base/context/api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { nameOf } from "../../workloads/tenancy/change.ts";
+import { factLines } from "../../workloads/workload/spec-text.ts";
+
+const columns: readonly Column<ChassisShown>[] = [
+  { title: "NAME", cell: ({ name }) => name },
+  { title: "VENDOR", cell: ({ manager }) => manager.vendor },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "SLOTS", cell: ({ slots }) => String(slots.length), right: true },
+  { title: "ENCLOSURE", cell: ({ manager }) => printable(manager.enclosure), wide: true },
+  { title: "MANAGER", cell: ({ manager }) => printable(manager.url), long: "cut" },
+];
+
+const slotColumns: readonly Column<ChassisShown["slots"][number]>[] = [
+  { title: "SLOT", cell: ({ slot }) => String(slot), right: true },
+  { title: "NODE", cell: ({ nodes }) => nodes.join(",") || "-" },
+  { title: "POWER", cell: ({ power }) => power },
+  { title: "WANTED VLANS", cell: ({ vlans }) => rangesText(vlans).replaceAll(",", ", ") || "-", long: "wrap" },
+  { title: "ADDED BY OTHERS", cell: ({ others }) => others.replaceAll(",", ", ") || "-", spare: 1 },
+];
+
+export const readChassis = (api: Api, name: string): Promise<ChassisShown> => api.call("GET", apiPaths.chassis.get(name));
+
+export const list: Run = (call, shell) =>
+  withFeature("chassis", call, shell, async ({ api }) => {
+    const answer = await api.call<{ readonly chassis: readonly ChassisShown[] }>("GET", apiPaths.chassis.list);
+    const table = renderTable(columns, answer.chassis, call.output === "wide", shell.columns).trimEnd();
+    printResult(call, shell, answer, answer.chassis.length === 0 ? "there is no chassis; see: aether chassis set --help" : table);
+    return exit.done;
+  });
+
+export const show: Run = (call, shell) =>
+  withFeature("chassis", call, shell, async ({ api }) => {
+    const chassis = await readChassis(api, nameOf(call, GroupName));
+    const { vendor, url, user, password, enclosure, ports, fingerprint, ca } = chassis.manager;
+    const facts = factLines({
+      chassis: `${chassis.name} (${chassis.state})`,
+      manager: printable(`${vendor} at ${url}, enclosure ${enclosure}`),
+      login: printable(`${user} with ${password}`),
+      trust:
+        fingerprint === undefined
+          ? ca === undefined
+            ? "the system's authorities"
+            : "its own authority"
+          : "a pinned certificate",
+      ports: printable(ports.join(", ")) || "none",
+    });
+    printResult(call, shell, chassis, [facts, slotTable(chassis, shell), ...faultsOf(chassis)].filter(Boolean).join("\n"));
+    return exit.done;
+  });
+
+export const slotTable = ({ slots }: ChassisShown, shell: Shell): string =>
+  slots.length === 0 ? "" : renderTable(slotColumns, slots, false, shell.columns).trimEnd();
+
+export function faultsOf(chassis: ChassisShown): readonly string[] {
+  const ofSlots = [...Map.groupBy(chassis.slots, ({ fault }) => fault)].flatMap(([fault, slots]) =>
+    fault === null ? [] : `slot ${rangesText(slots.map(({ slot }) => slot))}: ${fault}`,
+  );
+  return (chassis.fault === null ? ofSlots : [chassis.fault]).map(printable);
+}

@@ -1,0 +1,49 @@
+/** What the commands about fences ask of the cluster. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import { nodeName } from "@aether/core/internal/kernel/grammar";
+import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
+import type { Api, CallOptions, Written } from "../../base/context/api.ts";
+import { isOutage } from "../../base/context/https-api.ts";
+import type { ListRoute } from "../../base/context/list-items.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export const fencesRoute: ListRoute<FenceShown> = { path: apiPaths.fences.list, name: "fences", idOf: ({ node }) => node };
+
+export const readFence = (api: Api, node: string): Promise<FenceShown> => api.call("GET", apiPaths.fences.get(node));
+export const readLevels = (api: Api, node: string): Promise<LevelsShown> => api.call("GET", apiPaths.fences.levels(node));
+export const readPower = (api: Api, node: string): Promise<PowerStatus> =>
+  api.call("GET", apiPaths.power.status(node), { timeoutMs: 30_000 });
+
+export const post = (api: Api, path: string, options: CallOptions = {}): Promise<Written> =>
+  api.call("POST", path, { ...options, idempotencyKey: randomUUID() });
+
+export async function withFences(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
+  await withFeature(call.command.path[0] === "node" ? "power switches" : "fences", call, shell, ({ api }) => use(api));
+  return exit.done;
+}
+
+export function withNode(call: Invocation, shell: Shell, use: (api: Api, node: string) => Promise<void>): Promise<number> {
+  const given = call.arg("node");
+  if (!/^\d+$/.test(given) && !nodeName.pattern.test(given.toLowerCase()))
+    throw usage(`${JSON.stringify(given.slice(0, 64))} is no name of a node`, "see: aether node list");
+  return withFences(call, shell, async (api) => use(api, await nodeNamed(api, given)));
+}
+
+export function becauseOf(call: Invocation): { readonly because: string } {
+  const because = call.text("reason")?.trim() ?? "";
+  if (because === "" || because.length > 500)
+    throw usage("--reason takes 1 to 500 characters", "it is written into the log, for whoever asks later why");
+  return { because };
+}
+
+/** For a probe: the node that goes off may be the leader, or the member that was asked. */
+export function waitOutOutage(error: unknown): { readonly waiting: string } {
+  if (isOutage(error)) return { waiting: error.message };
+  throw error;
+}

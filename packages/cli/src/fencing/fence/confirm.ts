@@ -1,0 +1,51 @@
+import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { readNode } from "../../base/members/row.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import { becauseOf, post, readFence, waitOutOutage, withNode } from "./api.ts";
+import { some } from "./text.ts";
+
+/** `aether fence confirm NODE`. */
+export const run: Run = (call, shell) => withNode(call, shell, (api, node) => confirmOff(api, node, call, shell));
+
+export async function confirmOff(api: Api, node: string, call: Invocation, shell: Shell): Promise<void> {
+  const [body, withinMs] = [becauseOf(call), call.duration("timeout") ?? 120_000];
+  // A box that was unplugged just now counts as reachable until then. Later the cluster refuses the statement.
+  let silentBy = performance.now() + Math.min(withinMs, suspectedMs + beatMs);
+  const probe = async (): Promise<Probed<FenceShown & { index: number; changed: boolean }>> => {
+    const fence = await readFence(api, node);
+    if (fence.contact === "suspected") silentBy = 0;
+    if (fence.state !== "proven" && !fence.earlierBox && fence.contact !== "lost") {
+      if (fence.contact !== "reachable")
+        return { waiting: `waiting until ${node} has been silent for ${lostMs / 1_000} s, so that its lease is over` };
+      if (performance.now() < silentBy) return { waiting: `${node} spoke a moment ago; waiting for it to fall silent` };
+    }
+    const { index, changed } = await post(api, apiPaths.fences.confirm(node), { body });
+    return { ready: { ...fence, index, changed } };
+  };
+  const first = await readFence(api, node);
+  if (first.contact === "unknown" && first.waitsFor === null && (await readNode(api, node)).left)
+    throw new Failure(exit.rejected, `${node} has left the cluster, and nothing waits for it`, "see: aether fence list");
+  const progress = follow(shell);
+  const waiting = {
+    what: `${node} is lost`,
+    withinMs,
+    everyMs: 250,
+    hint: "nothing was confirmed; run this again",
+    say: (text: string) => progress.say(text),
+  };
+  const { index, changed, instances, earlierBox } = await waitFor(waiting, () => probe().catch(waitOutOutage));
+  progress.end();
+  const freed = instances.length === 0 ? "" : `; this frees ${some(instances)}`;
+  const words = changed
+    ? `${earlierBox ? "the earlier box " : ""}${node} is confirmed off${freed}`
+    : `${node} is proven off already`;
+  printResult(call, shell, { node, state: "proven", index, changed, instances, earlierBox }, words);
+}

@@ -1,0 +1,83 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { Level } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
+import type { Api } from "../../base/context/api.ts";
+import { orNull } from "../../base/placement/read.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Paint, Shell } from "../../base/terminal/shell.ts";
+import { readFence, readLevels, readPower, withNode } from "./api.ts";
+import { levelsFacts } from "./text.ts";
+
+/** `aether fence levels NODE [FILE]`. */
+export const run: Run = async (call, shell) => withNode(call, shell, await levelsOperation(call, shell));
+
+/** Reads the file, and gives what the command line asks for. */
+export async function levelsOperation(call: Invocation, shell: Shell): Promise<(api: Api, node: string) => Promise<void>> {
+  const file = call.args["file"];
+  if (file !== undefined && call.switched("default"))
+    throw usage("give either FILE or --default", "see: aether fence levels --help");
+  const levels = file === undefined ? null : await (await import("./levels-file.ts")).readLevelsFile(file);
+  return async (api, node) => {
+    const declares = levels !== null || call.switched("default");
+    if (declares) await api.call("PUT", apiPaths.fences.setLevels(node), { body: { levels }, idempotencyKey: randomUUID() });
+    const shown = await readLevels(api, node);
+    const status = await readPower(api, node).catch((error: unknown) => {
+      if (!(error instanceof Failure)) throw error;
+      shell.err(`note: the levels were not tested: ${error.message}\n`);
+      return null;
+    });
+    const { readBy = null, readings = null } = status ?? {};
+    printResult(call, shell, { ...shown, readBy, readings }, render(shown, status, shell.paint));
+    const fence = await orNull(readFence(api, node));
+    if (readings !== null && fence !== null) shell.err(wrongSwitches(fence, readings));
+    if (!declares) requireUsable(node, readings);
+  };
+}
+
+/** Such a switch would prove the node off as soon as it falls silent. */
+export function wrongSwitches({ node, contact }: FenceShown, readings: readonly { readonly power: string | null }[]): string {
+  const warning = (at: number) => `warning: level ${at + 1} reads off, but ${node} speaks: is it another machine's switch?\n`;
+  return readings.map(({ power }, at) => (power === "off" && contact === "reachable" ? warning(at) : "")).join("");
+}
+
+/** Null: they were not read. */
+export function requireUsable(node: string, readings: readonly { readonly usable: boolean }[] | null): void {
+  if (readings?.every(({ usable }) => usable) === true) return;
+  throw new Failure(
+    exit.failed,
+    `not every level of ${node} has passed the test`,
+    `mend the cause above, then: aether fence levels ${node}`,
+  );
+}
+
+function render(shown: LevelsShown, status: PowerStatus | null, paint: Paint): string {
+  const { levels, locked } = levelsFacts(shown);
+  const lines = shown.levels.flatMap((level, at) => {
+    const [head, reading] = [printable(`${at + 1}. ${level.type} ${targetOf(level)}`.trimEnd()), status?.readings[at]];
+    if (reading === undefined) return [head];
+    const verdict = reading.usable
+      ? paint("green", reading.power === null ? "usable" : `reads ${reading.power}`)
+      : paint("red", reading.power === null ? "PROVES NOTHING" : `${status?.readBy} CANNOT READ IT`);
+    return [head, `   ${verdict}: ${printable(reading.evidence)}`];
+  });
+  return [
+    `levels of ${shown.node}: ${levels}`,
+    lines.length === 0 ? "if it dies, its singletons wait for an operator's statement" : lines,
+    locked === "" ? [] : `locked ${printable(locked)}`,
+    shown.outdated ? `to declare them for this box: aether fence levels ${shown.node} FILE` : [],
+  ]
+    .flat()
+    .join("\n");
+}
+
+function targetOf(level: Level): string {
+  if (level.type === "lease") return `by ${level.by}`;
+  if (level.type === "redfish") return `${level.url} as ${level.user}`;
+  if (level.type === "ipmi") return `${level.host} port ${level.port} as ${level.user}`;
+  return level.type === "outlet" ? level.outlets.map(({ url }) => url).join(", ") : "";
+}

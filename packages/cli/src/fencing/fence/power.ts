@@ -1,0 +1,125 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { BootOrder } from "@aether/core/internal/fencing/power/events";
+import { imageUrl } from "@aether/core/internal/fencing/power/image-url";
+import type { PowerRequest } from "@aether/core/internal/fencing/power/routes";
+import type { Api } from "../../base/context/api.ts";
+import { orNull, readCarried } from "../../base/placement/read.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import { post, readFence, readPower, waitOutOutage, withNode } from "./api.ts";
+import { powerActions } from "./commands.ts";
+
+/** `aether node power NODE ACTION`. */
+export const run: Run = (call, shell) => withNode(call, shell, powerOperation(call, shell));
+
+/** Checks the command line, and gives what it asks for. */
+export function powerOperation(call: Invocation, shell: Shell): (api: Api, node: string) => Promise<void> {
+  const action = powerActions.find((each) => each === call.arg("action").toLowerCase());
+  if (action === undefined)
+    throw usage(
+      `${JSON.stringify(call.arg("action"))} is none of ${powerActions.join(", ")}`,
+      "for example: aether node power n2 status",
+    );
+  const from = call.text("boot-source");
+  if ((action === "boot") !== (from !== undefined))
+    throw usage("the action boot and --from go together", "for example: aether node power box7 boot --boot-source pxe");
+  if (action === "status") return (api, node) => showStatus(api, node, call, shell);
+  const order: Order =
+    action === "boot"
+      ? { action, boot: bootOrder(from ?? "") }
+      : action === "eject"
+        ? { action, boot: { from: action } }
+        : { action };
+  return (api, node) => switchNode(api, node, order, call, shell);
+}
+
+interface Order {
+  readonly action: keyof typeof words;
+  readonly boot?: BootOrder;
+}
+
+/** What it does to a node, and what the node is then. */
+const words = {
+  on: ["", "is on"],
+  off: ["cuts the power of", "is off"],
+  reset: ["resets", "is reset"],
+  boot: ["cuts the power of, and then boots,", "boots from the chosen device"],
+  eject: ["", "has no virtual media"],
+} as const;
+
+function bootOrder(from: string): BootOrder {
+  const device = (["pxe", "cdrom", "usb"] as const).find((each) => each === from.toLowerCase());
+  if (device !== undefined) return { from: device };
+  if (imageUrl.pattern.test(from)) return { from: "image", image: from };
+  throw usage(
+    `--boot-source takes pxe, cdrom, usb, or ${imageUrl.expected}`,
+    "the BMC fetches the image itself, so put it on a web server",
+  );
+}
+
+const readRequest = (api: Api, node: string): Promise<PowerRequest> => api.call("GET", apiPaths.power.request(node));
+
+const verbOf = ({ action, boot }: PowerRequest): string =>
+  boot === undefined ? action : boot.from === "eject" ? "eject" : "boot";
+
+async function showStatus(api: Api, node: string, call: Invocation, shell: Shell): Promise<void> {
+  const [status, request] = await Promise.all([readPower(api, node), orNull(readRequest(api, node))]);
+  const switches = status.readings.filter(({ power }) => power !== null);
+  if (switches.length === 0)
+    throw new Failure(exit.rejected, `node ${node} has no power switch`, "declare one; see: aether fence levels --help");
+  const lines = [
+    `power of ${node}: ${status.power}`,
+    switches.map(({ level, power, evidence }) => `  ${level} reads ${power}: ${evidence}`),
+    request === null
+      ? []
+      : `last request: ${verbOf(request)} by ${request.requested.by}, ${request.state} at ${momentText(request.since)}`,
+  ];
+  printResult(call, shell, { ...status, request }, lines.flat().map(printable).join("\n"));
+  if (status.power === "unknown")
+    throw new Failure(exit.failed, `${status.readBy} can read no switch of ${node}`, `see: aether fence levels ${node}`);
+}
+
+async function switchNode(api: Api, node: string, { action, boot }: Order, call: Invocation, shell: Shell): Promise<void> {
+  const { state, contact } = (await orNull(readFence(api, node))) ?? {};
+  const carried = contact === undefined ? 0 : (await readCarried(api, node)).instances.length;
+  const what = `this ${words[action][0]} ${node} (${contact ?? "no node"}, ${counted(carried, "instance")})`;
+  if (action !== "on" && action !== "eject") await confirmByName(shell, what, node, call.switched("yes"));
+  const { index } = await (boot === undefined
+    ? post(api, apiPaths.power.set(node), { body: { action } })
+    : post(api, apiPaths.power.boot(node), { body: { boot } }));
+  if (action !== "off" && (state === "requested" || state === "unproven"))
+    shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --reason TEXT\n`);
+  else if (action === "reset" && carried > 0) shell.err("note: it has work, and 10 minutes to boot before a fence\n");
+  if (call.switched("detach"))
+    return printResult(call, shell, { node, action, index }, `power ${action} of ${node} is requested`);
+
+  const [progress, hint] = [follow(shell), `see: aether node power ${node} status`];
+  const probe = async (): Promise<Probed<PowerRequest>> => {
+    const request = await readRequest(api, node);
+    if (request.requested.index > index)
+      throw new Failure(exit.failed, `${request.requested.by} has switched ${node} since`, hint);
+    if (request.state === "failed")
+      throw new Failure(exit.failed, `power ${action} of ${node} failed: ${printable(request.evidence)}`, hint);
+    if (request.state === "done") return { ready: request };
+    return { waiting: request.level === null ? `reading the switch of ${node}` : `${request.level} is switching ${node}` };
+  };
+  const waiting = {
+    what: `${node} ${words[action][1]}`,
+    withinMs: call.duration("timeout") ?? 300_000,
+    everyMs: 200,
+    hint: `the request stands; ${hint}`,
+    say: (text: string) => progress.say(text),
+  };
+  const done = await untilInterrupted(shell, () => waitFor(waiting, () => probe().catch(waitOutOutage)), waiting.hint);
+  progress.end();
+  printResult(call, shell, done, `${node} ${words[action][1]} (${done.level}: ${printable(done.evidence)})`);
+}

@@ -1,0 +1,63 @@
+/** Fences and levels in words. */
+import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import { counted } from "../../base/terminal/counted.ts";
+import type { Paint } from "../../base/terminal/shell.ts";
+
+export const some = (names: readonly string[], max = 5): string =>
+  names.slice(0, max).join(", ") + (names.length > max ? ` and ${names.length - max} more` : "");
+
+export const nextText = ({ next }: FenceShown): string => (next === null ? "" : `${next.when}: ${next.command}`);
+
+export const stateText = ({ state, status }: FenceShown): string => (status.startsWith(state) ? status : `${state}, ${status}`);
+
+export function levelsFacts({ levels, declared, outdated, lock, watchdog }: LevelsShown) {
+  const source = outdated ? "default; those declared belong to an earlier box" : declared ? "declared" : "default";
+  return {
+    levels: `${levels.map(({ type }) => type).join(", ") || "none"} (${source})`,
+    watchdog: watchdog === null ? "none" : `${watchdog.virtual ? "virtual" : "hardware"}, ${watchdog.timeoutMs / 1_000} s`,
+    locked: lock === null ? "" : `by ${lock.by}: ${lock.because}`,
+  };
+}
+
+const alarmsMax = 5;
+
+/** What waits for a person. Nodes for which one command goes on share their lines. */
+export function renderAlarms(fences: readonly FenceShown[], paint: Paint): string {
+  const groups = [
+    ...Map.groupBy(
+      fences.filter(({ needsPerson }) => needsPerson),
+      nextText,
+    ),
+  ];
+  const lines = groups.slice(0, alarmsMax).flatMap(([next, group]) => {
+    const instances = group.flatMap((fence) => fence.instances);
+    return [
+      paint(
+        "red",
+        `NEEDS A PERSON: fence of ${some(
+          group.map(({ node }) => node),
+          3,
+        )}: ${group[0]?.status}`,
+      ),
+      ...(instances.length === 0 ? [] : [`  waiting: ${some(instances)}`]),
+      `  ${next}`,
+    ];
+  });
+  const hidden = groups.slice(alarmsMax).flatMap(([, group]) => group).length;
+  if (hidden > 0) lines.push(`and ${counted(hidden, "more fence")}; see: aether fence list -o wide`);
+  return lines.map((line) => `${line}\n`).join("");
+}
+
+/** The lines of `aether cluster status`. */
+export function renderFences(fences: readonly FenceShown[], paint: Paint): string {
+  const open = fences.filter(({ state }) => state !== "closed" && state !== "none");
+  const parts = Array.from(
+    Map.groupBy(open, ({ state }) => state),
+    ([state, all]) =>
+      `${some(
+        all.map(({ node }) => node),
+        2,
+      )} ${state}`,
+  );
+  return (parts.length === 0 ? "" : `fences: ${paint("yellow", parts.join("; "))}\n`) + renderAlarms(fences, paint);
+}

@@ -1,0 +1,110 @@
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+
+export const loginCommands: readonly CommandSpec[] = [
+  {
+    path: ["login"],
+    summary: "Log in at your organisation's provider, for at most 12 hours",
+    about: "The first time, use the line that an operator gave you (`aether oidc show` prints it).",
+    examples: [
+      { line: "aether login 10.0.0.1:7401 --pin 0f1e2d3c4b5a69788796a5b4c3d2e1f0", about: "the first time" },
+      { line: "aether login", about: "again" },
+      { line: "aether login --device --tenant shop", about: "with a browser elsewhere, for one tenant" },
+    ],
+    args: [{ name: "address", about: "HOST:PORT of members (default: those of the context)", optional: true, many: true }],
+    flags: [
+      { name: "pin", kind: "text", placeholder: "PIN", many: true, about: "identifies the cluster's CA; needed the first time" },
+      { name: "device", kind: "switch", about: "show a code for a browser elsewhere (default without a display)" },
+      { name: "browser", kind: "switch", about: "use a browser on this computer" },
+      { name: "port", kind: "integer", placeholder: "N", about: "where the browser returns to (default: any free port)" },
+      {
+        name: "role",
+        kind: "text",
+        placeholder: "ROLE",
+        about: "operator or viewer, if your groups have both",
+        completion: ["operator", "viewer"],
+      },
+      { name: "tenant", kind: "text", placeholder: "TENANT", about: "if your groups have roles in several" },
+      { name: "name", kind: "text", placeholder: "NAME", about: "of a new context (default CLUSTER, or login@CLUSTER if taken)" },
+      timeout("how long to wait for you (default 10m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./login.ts"),
+  },
+  {
+    path: ["logout"],
+    summary: "End this computer's login, and delete its key",
+    examples: [{ line: "aether logout", about: "your other computers stay logged in" }],
+    args: [],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./logout.ts"),
+  },
+  {
+    path: ["oidc", "set"],
+    summary: "Let people log in at an OpenID Connect provider",
+    about:
+      "Register a public client with the redirect URI http://127.0.0.1/callback first. " +
+      "The command replaces all earlier settings, and ends the logins whose grant is gone.",
+    examples: [
+      {
+        line: "aether oidc set --client-id aether --issuer https://id.example.org --grant operator=platform --grant viewer=staff",
+        about: "",
+      },
+    ],
+    args: [],
+    flags: [
+      { name: "issuer", kind: "text", placeholder: "URL", required: true, about: "exactly as the provider states it" },
+      { name: "client-id", kind: "text", placeholder: "ID", required: true, about: "the client at the provider" },
+      { name: "client-secret", kind: "text", placeholder: "REFERENCE", about: "if it needs one: '${secrets:aether-login/NAME}'" },
+      {
+        name: "grant",
+        kind: "text",
+        placeholder: "ROLE=GROUP",
+        many: true,
+        about: "or ROLE@TENANT=GROUP; the first that fits a person counts",
+      },
+      { name: "ca", kind: "text", placeholder: "FILE", about: "the provider's own CA, PEM", completion: "file" },
+      { name: "name-claim", kind: "text", placeholder: "CLAIM", about: "default email, which must be verified" },
+      { name: "groups-claim", kind: "text", placeholder: "CLAIM", about: "default groups; or a path, realm_access.roles" },
+      {
+        name: "scope",
+        kind: "text",
+        placeholder: "SCOPE",
+        many: true,
+        about: "besides openid (default email, profile, and groups if listed)",
+      },
+      { name: "lifetime", kind: "duration", placeholder: "TIME", about: "of a login, 5s to 12h (default 12h)" },
+      { name: "force", kind: "switch", about: "save it although a check fails" },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./oidc.ts").then(({ set }) => ({ run: set })),
+  },
+  {
+    path: ["oidc", "show"],
+    summary: "Show the provider, its grants, and the line that people log in with",
+    examples: [{ line: "aether oidc show", about: "" }],
+    args: [],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./oidc.ts").then(({ show }) => ({ run: show })),
+  },
+  {
+    path: ["oidc", "check"],
+    summary: "Check that a member can work with the provider",
+    examples: [{ line: "aether oidc check --endpoint 10.0.0.2:7401", about: "from that member" }],
+    args: [],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./oidc.ts").then(({ check }) => ({ run: check })),
+  },
+  {
+    path: ["oidc", "remove"],
+    summary: "Remove the provider, and end all logins",
+    examples: [{ line: "aether oidc remove", about: "access files go on working" }],
+    args: [],
+    flags: [yes],
+    outputs: tableAndJson,
+    load: () => import("./oidc.ts").then(({ remove }) => ({ run: remove })),
+  },
+];

@@ -1,0 +1,168 @@
+/** `aether oidc set`, `show`, `check` and `remove`. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { roleText } from "@aether/core/internal/identity/login/grants";
+import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
+import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
+import type { Finding } from "@aether/core/internal/identity/login/routes";
+import { isPersonRole } from "@aether/core/internal/identity/operator/person";
+import type { Connection } from "../../base/context/connection.ts";
+import { readCredentials } from "../../base/context/credentials.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import { changeOperators } from "../operator/record.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
+import { homePath, readLines } from "../../base/terminal/text-file.ts";
+import { certificatesOf, pinsOf } from "./pins.ts";
+
+interface Changed {
+  readonly index: number;
+  readonly answer: { readonly ended: number };
+}
+
+export const set: Run = async (call, shell) => {
+  let provider = await providerOf(call);
+  return withOidc(call, shell, async (connection) => {
+    // An older member would not know the key.
+    if (provider.clientSecret !== undefined) await requireClientSecrets(connection);
+    let { findings } = await findingsOf(connection, provider);
+    // Entra ID refuses a login that asks for this scope, and sends the claim without it.
+    if (call.texts("scope").length === 0 && findings.some(({ unlistedScopes }) => unlistedScopes?.includes("groups") === true)) {
+      shell.err("the provider does not list the scope groups, so it is not requested; --scope requests it anyway\n");
+      provider = { ...provider, scopes: provider.scopes.filter((scope) => scope !== "groups") };
+      ({ findings } = await findingsOf(connection, provider));
+    }
+    shell.err(`${findingsText(findings)}\n`);
+    if (hasFailed(findings) && !call.switched("force"))
+      throw new Failure(exit.rejected, "a check failed, and nothing was changed", "correct it, or save it anyway with --force");
+    // Puts the certificates of bootstrap on record, so that those who log in see them in `operator list`.
+    await changeOperators(connection, shell.home, () => Promise.resolve());
+    const options = { body: provider, idempotencyKey: randomUUID() };
+    const { index, answer } = await connection.api.call<Changed>("PUT", apiPaths.oidc.set, options);
+    const command = await loginLine(connection);
+    const ended = answer.ended === 0 ? "" : `ended ${counted(answer.ended, "login")} whose grant is gone\n`;
+    printResult(call, shell, { index, ...answer, findings, command }, `${ended}${handOut(command)}`);
+    return exit.done;
+  });
+};
+
+export const show: Run = (call, shell) =>
+  withOidc(call, shell, async (connection) => {
+    const [provider, command] = [await savedProvider(connection), await loginLine(connection)];
+    const facts = [
+      ["issuer", provider.issuer],
+      ["client id", provider.clientId],
+      ...(provider.clientSecret === undefined ? [] : [["client secret", provider.clientSecret]]),
+      ["CA", provider.ca === undefined ? "the system's" : "its own"],
+      ["scopes", provider.scopes.join(" ")],
+      ["name claim", provider.nameClaim],
+      ["groups claim", provider.groupsClaim],
+      ["lifetime", humanDuration(provider.lifetimeMs)],
+      ...provider.grants.map((grant) => ["grant", `${roleText(grant)}=${grant.group}`]),
+    ].map(([label = "", value = ""]) => `${label.padEnd(14)}${printable(value)}\n`);
+    printResult(call, shell, { provider, command }, `${facts.join("")}\n${handOut(command)}`);
+    return exit.done;
+  });
+
+export const check: Run = (call, shell) =>
+  withOidc(call, shell, async (connection) => {
+    const checked = await findingsOf(connection, await savedProvider(connection));
+    printResult(call, shell, checked, `checked from ${checked.node}\n${findingsText(checked.findings)}`);
+    return hasFailed(checked.findings) ? exit.failed : exit.done;
+  });
+
+export const remove: Run = (call, shell) =>
+  withOidc(call, shell, async ({ api, context }) => {
+    await confirmByName(shell, `this ends all logins to ${context.cluster.name}`, context.cluster.name, call.switched("yes"));
+    const { index, answer } = await api.call<Changed>("DELETE", apiPaths.oidc.remove, { idempotencyKey: randomUUID() });
+    printResult(call, shell, { index, ...answer }, `removed the provider; ended ${counted(answer.ended, "login")}`);
+    return exit.done;
+  });
+
+async function providerOf(call: Invocation): Promise<OidcProvider> {
+  const [grants, ca, scopes] = [call.texts("grant").map(grantOf), call.text("ca"), call.texts("scope")];
+  if (grants.length === 0) throw usage("--grant is missing, so nobody could log in", "for example --grant operator=platform");
+  const issuer = call.text("issuer") ?? "";
+  if (!isSecureUrl(issuer))
+    throw usage(`--issuer ${JSON.stringify(issuer)} is no https:// URL`, "for example --issuer https://id.example.org");
+  const lifetimeMs = call.duration("lifetime") ?? lifetimeMsMax;
+  if (lifetimeMs < lifetimeMsMin || lifetimeMs > lifetimeMsMax)
+    throw usage("--lifetime is not from 5s to 12h", "for longer access: aether operator add NAME");
+  const clientSecret = call.text("client-secret");
+  // The message must not repeat what may be the secret itself.
+  if (clientSecret !== undefined && !clientSecret.startsWith("${secrets:aether-login/"))
+    throw usage(
+      "--client-secret takes a reference, such as '${secrets:aether-login/client-secret}'",
+      "store the value first: aether secret set aether-login/client-secret -",
+    );
+  return {
+    issuer,
+    clientId: call.text("client-id") ?? "",
+    ...(clientSecret === undefined ? {} : { clientSecret }),
+    ...(ca === undefined ? {} : { ca: await readAuthorities(homePath(ca)) }),
+    scopes: scopes.length === 0 ? ["email", "profile", "groups"] : scopes.flatMap((list) => list.match(/[^\s,]+/g) ?? []),
+    nameClaim: call.text("name-claim") ?? "email",
+    groupsClaim: call.text("groups-claim") ?? "groups",
+    grants,
+    lifetimeMs,
+  };
+}
+
+/** The group comes last, because it may hold any sign: `viewer=cn=staff,dc=example`. */
+function grantOf(text: string): Grant {
+  const [, role = "", tenant, group = ""] = /^([^@=]*)(?:@([^=]+))?=(.+)$/s.exec(text) ?? [];
+  if (isPersonRole(role)) return { group, role, ...(tenant === undefined ? {} : { tenant }) };
+  const hint = "for example --grant operator=platform, or --grant viewer@shop=shop-team";
+  throw usage(`--grant ${JSON.stringify(text)} is not ROLE=GROUP with the role operator or viewer`, hint);
+}
+
+/** Only the certificates: the file may hold a private key too, which must not get into the log. */
+async function readAuthorities(path: string): Promise<string> {
+  const text = await readLines(path, { what: "the provider's CA" });
+  try {
+    const certificates = certificatesOf(text);
+    if (certificates.length > 0) return certificates.map((certificate) => certificate.toString()).join("");
+  } catch {
+    // Refused below, like a file without any.
+  }
+  throw usage(`${path} is no certificate in PEM`, "to convert one: openssl x509 -inform der -in FILE");
+}
+
+async function requireClientSecrets({ api }: Connection): Promise<void> {
+  const { featureLevel = 1 } = await api.call<{ featureLevel?: number }>("GET", apiPaths.health.member);
+  if (featureLevel < 6)
+    throw new Failure(exit.rejected, "--client-secret needs feature level 6", "see: aether cluster upgrade --help");
+}
+
+const savedProvider = async ({ api }: Connection): Promise<OidcProvider> =>
+  (await api.call<{ provider: OidcProvider }>("GET", apiPaths.oidc.get)).provider;
+
+const findingsOf = ({ api }: Connection, body: OidcProvider) =>
+  api.call<{ node: string; findings: readonly Finding[] }>("POST", apiPaths.oidc.check, { body, timeoutMs: 20_000 });
+
+const hasFailed = (findings: readonly Finding[]): boolean => findings.some(({ result }) => result === "failed");
+
+const findingsText = (findings: readonly Finding[]): string =>
+  findings
+    .map(({ check: name, result, message, hint }) => {
+      const next = hint === "" ? "" : `\n${" ".repeat(20)}${hint}`;
+      return `${result.padEnd(9)}${name.padEnd(11)}${printable(message)}${next}`;
+    })
+    .join("\n");
+
+async function loginLine({ context }: Connection): Promise<string> {
+  const addresses = context.endpoints.map((address) => (address.startsWith("[") ? `'${address}'` : address));
+  const pins = pinsOf((await readCredentials(context)).ca).map((pin) => `--pin ${pin}`);
+  return ["aether login", ...addresses, ...pins].join(" ");
+}
+
+const handOut = (command: string): string => `people log in with this line, which holds no secret:\n\n  ${command}\n`;
+
+const withOidc = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
+  withFeature("logins", call, shell, use, 4);

@@ -1,0 +1,56 @@
+import { qualified } from "@aether/core/internal/kernel/tenancy";
+import { daysMax } from "@aether/core/internal/identity/operator/person";
+import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { importHint, writeAccess } from "../../base/context/access-file.ts";
+import type { CertificateAnswer } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import { checkedQualifiedName } from "../../base/pki/person.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { homePath } from "../../base/terminal/text-file.ts";
+import { changeOperators } from "./record.ts";
+
+/** `aether operator add NAME`. The private key is made here, and goes into the file only. */
+export const run: Run = async (call, shell) => {
+  const name = checkedQualifiedName(qualified(call.arg("name"), call.text("tenant")));
+  const [role, days] = [call.text("role") ?? "operator", call.integer("days")];
+  if (days !== undefined && (days < 1 || days > daysMax))
+    throw usage(`--days ${days} is not from 1 to ${daysMax}`, "leave it out for access that lasts until it is revoked");
+  const connection = await connect(call, shell);
+  const { context, api } = connection;
+  const file = homePath(call.text("file") ?? `${name}-${context.cluster.name}.pem`);
+  const { index, certificate } = await writeAccess(file, shell, async () => {
+    const { publicKey, privateKey: key } = generateKeyPairSync("ec", {
+      namedCurve: "P-256",
+      publicKeyEncoding: { type: "spki", format: "pem" },
+      privateKeyEncoding: { type: "pkcs8", format: "pem" },
+    });
+    const ca = await authorityOf(context.ca);
+    const options = { body: { name, role, days, publicKey }, idempotencyKey: randomUUID() };
+    const issued = await changeOperators(connection, shell.home, () =>
+      api.call<CertificateAnswer>("POST", apiPaths.operators.add, options),
+    );
+    return { ...issued, key, ca, endpoints: context.endpoints };
+  }).finally(() => connection.close());
+  const until = new X509Certificate(certificate).validToDate.getTime();
+  const words = `added ${role} ${name}${days === undefined ? "" : ` until ${momentText(until)}`}`;
+  if (file === "-") shell.err(`${words}\n`);
+  else
+    printResult(
+      call,
+      shell,
+      { name, role, until, renews: days === undefined, file, index },
+      `${words}; wrote ${file}\n${importHint(file)}`,
+    );
+  return exit.done;
+};
+
+/** The CA's certificate alone: a file that was put together by hand may hold this operator's key as well. */
+async function authorityOf(path: string): Promise<string> {
+  const blocks = (await readFile(path, "utf8")).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.filter((block) => new X509Certificate(block).ca).join("\n");
+}

@@ -1,0 +1,66 @@
+/** The cluster's record of people. Bootstrap signs before there is a log, so its certificates get there with the first change. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { LoginAnswer } from "@aether/core/internal/identity/login/routes";
+import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import type { OperatorAnswer, OperatorsAnswer } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { bootstrapPeople, recordCertificates } from "../../base/context/renewal.ts";
+import { readPerson, type Person } from "../../base/pki/person.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+
+/** The record, and what this computer's certificates add to it; by name. */
+export async function readOperators(connection: Connection, home: string): Promise<OperatorsAnswer> {
+  const { index, operators } = await recorded(connection);
+  const all = new Map<string, OperatorAnswer>(operators.map((one) => [one.name, one]));
+  for (const { name, role, issue, until } of await unrecorded(connection, home, operators))
+    all.set(name, { name, role, issue, until, renews: true, addedBy: all.get(name)?.addedBy ?? null, revoked: null });
+  return { index, operators: [...all.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
+/** Who is logged in. Members of earlier releases know no logins. */
+export const readLogins = ({ api }: Connection): Promise<readonly LoginAnswer[]> =>
+  api.call<{ logins: readonly LoginAnswer[] }>("GET", apiPaths.logins.list).then(
+    ({ logins }) => logins,
+    (error: unknown) => {
+      if (error instanceof Failure && error.reason === "not_found") return [];
+      throw error;
+    },
+  );
+
+/** Brings the record up to date, then makes the change. */
+export async function changeOperators<A>(connection: Connection, home: string, change: () => Promise<A>): Promise<A> {
+  try {
+    await recordCertificates(connection.api, await unrecorded(connection, home, (await recorded(connection)).operators));
+    return await change();
+  } catch (error) {
+    if (!(error instanceof Failure && error.reason === "feature_level")) throw error;
+    const hint = "once all members are upgraded: aether cluster upgrade --finalize";
+    throw new Failure(error.code, "adding and revoking people needs feature level 2", hint, error.reason);
+  }
+}
+
+const recorded = ({ api }: Connection): Promise<OperatorsAnswer> =>
+  api.call<OperatorsAnswer>("GET", apiPaths.operators.list).catch((error: unknown) => {
+    if (!(error instanceof Failure && error.reason === "not_found")) throw error;
+    throw new Failure(
+      exit.rejected,
+      "the members run a version that keeps no record of people",
+      "upgrade them: aether cluster upgrade",
+    );
+  });
+
+/** A member signs a moment after the entry: that is no renewal. */
+const sameWithinMs = 3_600_000;
+
+async function unrecorded(
+  { context }: Connection,
+  home: string,
+  operators: readonly OperatorAnswer[],
+): Promise<readonly Person[]> {
+  const own = await readPerson(context.certificate);
+  if (loginIdOf(own?.name ?? "") !== undefined) return [];
+  return [...(own === null ? [] : [own]), ...(await bootstrapPeople(context, home))].filter(({ name, issue, until }) => {
+    const row = operators.find((one) => one.name === name);
+    return row === undefined || (row.issue === issue && row.renews && row.revoked === null && until > row.until + sameWithinMs);
+  });
+}

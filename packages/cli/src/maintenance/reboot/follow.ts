@@ -1,0 +1,88 @@
+/** Reads reboots, and follows one to its end. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { RebootAnswer, RebootSummary } from "@aether/core/internal/maintenance/reboot/routes";
+import type { Api } from "../../base/context/api.ts";
+import { poll } from "../../base/context/poll.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export type RebootNode = RebootAnswer["nodes"][number];
+
+export async function withReboots(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
+  await withFeature("reboots", call, shell, ({ api }) => use(api), 5);
+  return exit.done;
+}
+
+export const readReboot = (api: Api, id: string): Promise<RebootAnswer> => api.call("GET", apiPaths.reboots.get(id));
+export const readReboots = (api: Api): Promise<{ readonly reboots: readonly RebootSummary[] }> =>
+  api.call("GET", apiPaths.reboots.list);
+
+export async function chosenReboot(api: Api, call: Invocation): Promise<string> {
+  const given = call.args["id"];
+  if (given !== undefined) return given.toLowerCase();
+  const { reboots } = await readReboots(api);
+  const open = reboots.filter(({ endedAt }) => endedAt === null);
+  if (open.length > 1) throw usage(`${open.length} reboots are under way`, `name one: ${open.map(({ id }) => id).join(", ")}`);
+  const chosen = open[0] ?? reboots.at(-1);
+  if (chosen === undefined)
+    throw new Failure(exit.notFound, "there was no reboot within a week", "see: aether reboot start --help");
+  return chosen.id;
+}
+
+export function nodeText({ name, state, until, undrains, waitsFor, why }: RebootNode): string {
+  const limit = until === null ? "" : `, until ${momentText(until)}`;
+  const texts = {
+    checking: `waits for its agent's answer${limit}`,
+    queued: "waits for its turn",
+    draining: `waits for its work to move${limit}; see: aether node show ${name}`,
+    rebooting: `waits for a new boot id${limit}`,
+    booted: `has booted, and must stay in contact${limit}`,
+    resuming: `is on duty, and waits for ${waitsFor.slice(0, 5).join(", ") || "its instances"} to be ready${limit}`,
+    done: undrains ? "has rebooted, and is healthy" : "has rebooted, and stays drained as it was before",
+    failed: printable(why),
+    skipped: "was not rebooted",
+  };
+  return texts[state];
+}
+
+export const summaryText = ({ id, state, done, total, why }: RebootSummary): string =>
+  `reboot ${id} ${state === "failed" ? "has" : "is"} ${state}: ${done} of ${counted(total, "node")} rebooted` +
+  (why === "" ? "" : `; ${printable(why)}`);
+
+/** `wanted`: the end that counts as success. */
+export async function followReboot(api: Api, id: string, call: Invocation, shell: Shell, wanted = "done"): Promise<void> {
+  const hint = `the reboot goes on; follow it: aether reboot show ${id} --watch; or: aether reboot cancel ${id}`;
+  const reboot = await untilInterrupted(shell, () => tellChanges(api, id, shell), hint);
+  const failed = reboot.nodes.filter(({ state }) => state === "failed");
+  const isWell = (reboot.state === wanted || reboot.state === "done") && failed.length === 0;
+  if (isWell || call.output === "json") printResult(call, shell, reboot, summaryText(reboot));
+  if (isWell) return;
+  const drained = failed.find(({ oldBoot, undrains }) => oldBoot !== null && undrains)?.name;
+  throw new Failure(
+    exit.failed,
+    summaryText(reboot),
+    drained === undefined
+      ? `see: aether reboot show ${id}`
+      : `see: aether node show ${drained}; if it is drained and well: aether node undrain ${drained}`,
+  );
+}
+
+async function tellChanges(api: Api, id: string, shell: Shell): Promise<RebootAnswer> {
+  const told = new Map<string, string>();
+  for await (const { now } of poll(shell, () => readReboot(api, id))) {
+    for (const node of now.nodes) {
+      if (["checking", "queued", "skipped", told.get(node.name)].includes(node.state)) continue;
+      told.set(node.name, node.state);
+      shell.err(`${momentText(node.since)}  ${node.name}  ${node.state}: ${nodeText(node)}\n`);
+    }
+    if (now.endedAt !== null) return now;
+  }
+  throw new Error("a poll does not end");
+}

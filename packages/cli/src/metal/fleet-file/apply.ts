@@ -1,0 +1,145 @@
+/** The part of `aether apply` that takes fleet files and the cluster's own file. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
+import { allKinds, specsIn, type Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
+import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
+import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
+import type { Written } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { faultsFailure, readDocuments } from "./files.ts";
+import { planText, shownChange } from "./plan-text.ts";
+
+interface Files {
+  readonly documents: readonly Document[];
+  readonly objects: Fleet;
+  readonly cluster: Document | undefined;
+}
+
+const timeoutMs = 30_000;
+
+export const run: Run = async (call, shell) => {
+  if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
+    throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
+  const all = await readDocuments(call.texts("file"));
+  const { clusters = [], documents = [] } = Object.groupBy(all, ({ tree }) => ("cluster" in tree ? "clusters" : "documents"));
+  const [cluster, second] = clusters;
+  if (second !== undefined)
+    throw usage(printable(`${cluster?.file} and ${second.file} are both files of a cluster`), "name one of them");
+  if (cluster !== undefined) refuseUnfit(cluster, documents.length === 0, call);
+  if (cluster !== undefined && documents.length === 0) return await applyClusterFile(cluster, call, shell);
+  const { fleet: objects, faults } = readFleet(documents);
+  if (faults.length > 0) throw faultsFailure(faults);
+  // The output of a command that failed is empty too, and must not remove everything.
+  if (documents.every(({ tree }) => Object.keys(tree).length === 0) && call.switched("prune"))
+    throw usage(
+      "the files are empty, so --prune would remove every object",
+      "to do that, apply a file with an empty table: [classes]",
+    );
+  return await withFeature(
+    "fleet files",
+    call,
+    shell,
+    (connection) => apply({ documents, objects, cluster }, connection, call, shell),
+    5,
+  );
+};
+
+async function apply(files: Files, connection: Connection, call: Invocation, shell: Shell): Promise<number> {
+  const body = { objects: files.objects, prune: call.switched("prune") };
+  const plan = await planOf(files, body, connection);
+  const { revision, changes, warnings } = plan;
+  const [dryRun, reviewed] = [call.switched("dry-run"), call.text("revision")];
+  if (call.output !== "json") shell.out(planText(changes));
+  for (const warning of warnings) shell.err(`warning: ${warning}\n`);
+  if (changes.length > 0 && (reviewed ?? revision) !== revision)
+    throw new Failure(
+      exit.rejected,
+      `the plan has revision ${revision} now, not ${reviewed}: the cluster or the files have changed`,
+      "nothing was changed; review the plan again",
+      "stale",
+    );
+  if (!dryRun && warnings.length > 0)
+    await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
+  const printed: string[] = [];
+  // The cluster's file goes to the cluster that was planned on, or is refused.
+  const here: Invocation = { ...call, text: (flag) => (flag === "context" ? connection.context.name : call.text(flag)) };
+  if (files.cluster !== undefined)
+    await applyClusterFile(
+      files.cluster,
+      here,
+      call.output === "json" ? { ...shell, out: (text) => void printed.push(text) } : shell,
+    );
+  const options = { body: { ...body, revision }, idempotencyKey: randomUUID(), timeoutMs };
+  const written =
+    dryRun || changes.length === 0 ? null : await connection.api.call<Written>("PUT", apiPaths.declarations.apply, options);
+  const result = {
+    revision,
+    dryRun,
+    changed: written?.changed ?? false,
+    index: written?.index ?? null,
+    changes: changes.map(shownChange),
+    warnings,
+  };
+  const cluster = printed.length === 0 ? {} : { cluster: JSON.parse(printed.join("")) as unknown };
+  printResult(call, shell, { ...result, unlisted: plan.unlisted, ...cluster }, summary(files, plan, written, body.prune));
+  return exit.done;
+}
+
+async function planOf({ documents }: Files, body: object, { api }: Connection): Promise<FleetPlan> {
+  if (Buffer.byteLength(JSON.stringify(body)) > 2 ** 20)
+    throw usage("the objects take more than 1 MiB, which no cluster holds", "declare fewer");
+  const plan = await api.call<FleetPlan>("POST", apiPaths.declarations.plan, { body, timeoutMs });
+  if (plan.faults.length > 0)
+    throw faultsFailure(
+      plan.faults.map((fault) => placeFault(documents, fault) ?? fault),
+      exit.rejected,
+    );
+  return plan;
+}
+
+function summary(
+  { objects }: Files,
+  { changes, revision, unlisted }: FleetPlan,
+  written: Written | null,
+  prune: boolean,
+): string {
+  const kept =
+    prune || unlisted === 0 ? "" : `\nkept: ${counted(unlisted, "object")} that the files do not have; --prune removes such`;
+  if (changes.length === 0)
+    return `no changes in ${counted(allKinds.flatMap((kind) => specsIn(objects, kind)).length, "object")}${kept}`;
+  const count = counted(changes.length, "change");
+  if (written !== null) return `applied ${count} of revision ${revision} in entry ${written.index}${kept}`;
+  return `${count}, none applied; to apply exactly these, run this again with --revision ${revision} in place of --dry-run${kept}`;
+}
+
+function refuseUnfit({ file, tree }: Document, isAlone: boolean, call: Invocation): void {
+  if (file === "standard input" || /\.json$/i.test(file))
+    throw usage(printable(`${file} has [cluster], and a cluster's own file is TOML on a disk`), "name that file");
+  const mixed = allKinds.map(fileKeyOf).find((key) => key in tree);
+  if (mixed !== undefined)
+    throw usage(
+      printable(`${file} has both [cluster] and [${mixed}]`),
+      "put the fleet's objects into a file of their own, beside it",
+    );
+  if (isAlone && (call.text("revision") !== undefined || call.switched("prune")))
+    throw usage("--revision and --prune are for fleet files, and this is a cluster's own file", "leave them out");
+}
+
+async function applyClusterFile({ file }: Document, call: Invocation, shell: Shell): Promise<number> {
+  const { run: clusterApply } = await import("../../cluster/apply/apply.ts");
+  const asCluster: Invocation = {
+    ...call,
+    text: (flag) => (flag === "config" ? file : call.text(flag)),
+    switched: (flag) => flag !== "skip-route-check" && call.switched(flag),
+  };
+  return await clusterApply(asCluster, shell);
+}

@@ -1,0 +1,50 @@
+/** `aether fleet export`. */
+import { stringify } from "smol-toml";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
+import type { Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
+import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
+import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
+import type { ClusterAnswer } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+
+export const run: Run = (call, shell) => (call.switched("cluster") ? exportCluster : exportObjects)(call, shell);
+
+const exportCluster: Run = async (call, shell) => {
+  if (call.text("format") !== undefined || call.switched("schema"))
+    throw usage("--cluster prints TOML", "leave --format and --schema out");
+  const connection = await connect(call, shell);
+  try {
+    const configuration = configurationInForce(await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get));
+    const head = "# Comments, and secrets that stood in the file itself, are not in the log.\n";
+    printResult(call, shell, { configuration }, head + stringify(configuration).trimEnd());
+    return exit.done;
+  } finally {
+    connection.close();
+  }
+};
+
+const exportObjects: Run = async (call, shell) => {
+  const asked = call.text("format")?.toLowerCase() ?? (call.output === "json" || call.switched("schema") ? "json" : "toml");
+  const format = exportFormats.find((each) => each === asked);
+  if (format === undefined)
+    throw usage(`--format takes ${exportFormats.join(", ")}`, "for example: aether fleet export --format nix");
+  if (format !== "json" && (call.output === "json" || call.switched("schema")))
+    throw usage("-o json and --schema print JSON", "leave --format out");
+  if (call.switched("schema")) shell.out(`${JSON.stringify(fleetJsonSchema(), null, 2)}\n`);
+  else {
+    const { objects } = await withFeature(
+      "fleet files",
+      call,
+      shell,
+      ({ api }) => api.call<{ readonly objects: Fleet }>("GET", apiPaths.declarations.all),
+      5,
+    );
+    shell.out(exportFleet(objects, format));
+  }
+  return exit.done;
+};

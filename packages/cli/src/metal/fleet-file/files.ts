@@ -1,0 +1,69 @@
+/** From the paths of `aether apply FILE` to parsed files. */
+import { readdir, realpath, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";
+import { refuseOtherKind } from "../../base/terminal/file-kind.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { homePath, readTextFile, unreadable } from "../../base/terminal/text-file.ts";
+
+const [filesMax, bytesMax, faultsShown] = [2_500, 2 * 2 ** 20, 20];
+
+export async function readDocuments(paths: readonly string[]): Promise<readonly Document[]> {
+  // By its real path, so that a file that is named twice is read once.
+  const files = new Map<string, string>();
+  for (const path of paths)
+    for (const file of await filesAt(homePath(path))) files.set(await realpath(file).catch(() => file), file);
+  if (files.size > filesMax) throw usage(`these are ${files.size} files`, `name at most ${filesMax}`);
+  const parsed: (Document | PlacedFault)[] = [];
+  let characters = 0;
+  for (const file of files.values()) {
+    const text = await readTextFile(file, {
+      what: "the fleet file",
+      hint: "see docs/fleet-files.md",
+      bytesMax,
+      decode: decodeToml,
+    });
+    if ((characters += text.length) > bytesMax) throw usage(`the files are longer than ${bytesMax} bytes together`, "name fewer");
+    refuseOtherKind(file, text, "fleet file");
+    parsed.push(parseDocument(file === "-" ? "standard input" : file, text));
+  }
+  const faults = parsed.filter((each) => "message" in each);
+  if (faults.length > 0) throw faultsFailure(faults);
+  return parsed.filter((each) => "tree" in each);
+}
+
+/** Of a folder: its TOML and JSON files, but no hidden ones and none of folders in it. */
+async function filesAt(path: string): Promise<readonly string[]> {
+  if (/\.nix$/i.test(path))
+    throw usage(
+      `${printable(path)} is Nix, which Aether does not evaluate`,
+      "nix-instantiate --eval --strict --json FILE | aether apply -",
+    );
+  if (/\.ya?ml$/i.test(path)) throw usage(`${printable(path)} is YAML`, "fleet files are TOML or JSON; see docs/fleet-files.md");
+  if (path === "-" || (await stat(path).catch(() => null))?.isDirectory() !== true) return [path];
+  const names = await readdir(path).catch((error: unknown) => {
+    throw unreadable(`the folder ${path}`, error);
+  });
+  const files = names.filter((name) => /^[^.].*\.(?:toml|json)$/i.test(name)).toSorted();
+  if (files.length === 0)
+    throw usage(`${printable(path)} has no .toml or .json file`, "folders inside it are not searched: name each of them");
+  return files.map((name) => join(path, name));
+}
+
+export function faultsFailure(
+  faults: readonly (PlacedFault | Pick<PlacedFault, "message" | "hint">)[],
+  code: ExitCode = exit.usage,
+): Failure {
+  const lines = faults
+    .slice(0, faultsShown)
+    .flatMap((fault) => [
+      `  ${"file" in fault ? `${fault.file}:${fault.line}:${fault.column}: ` : ""}${fault.message}`,
+      `    ${fault.hint}`,
+    ]);
+  const more = faults.length > faultsShown ? [`  and ${faults.length - faultsShown} more`] : [];
+  const all = [`${counted(faults.length, "fault")}:`, ...lines, ...more].map(printable).join("\n");
+  return new Failure(code, all, "docs/fleet-reference.md has every key; nothing was changed");
+}

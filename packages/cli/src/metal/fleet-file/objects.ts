@@ -1,0 +1,106 @@
+/** `aether fleet class|profile|disk-policy|network list|show`. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { GroupName } from "@aether/core/internal/kernel/labels";
+import type { SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
+import type { Declared } from "@aether/core/internal/metal/fleet-file/routes";
+import { keysOf } from "@aether/core/internal/metal/fleet-file/write";
+import type { Api } from "../../base/context/api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import { labelsText } from "../../base/nodes/profile.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { nameOf } from "../../workloads/tenancy/change.ts";
+import { factLines } from "../../workloads/workload/spec-text.ts";
+import type { Listed } from "./commands.ts";
+
+const cells: { readonly [K in Listed["kind"]]: Readonly<Record<string, (spec: SpecOf<K>) => string>> } = {
+  classes: {
+    PROFILE: ({ profile }) => profile ?? "-",
+    WORKLOADS: ({ runsWorkloads }) => (runsWorkloads ? "yes" : "no"),
+    LABELS: ({ labels }) => labelsText(labels) || "-",
+  },
+  profiles: {
+    DRIVER: ({ system }) => system.driver,
+    SYSTEM: ({ system }) =>
+      system.driver === "image" ? `${system.artifact} (${shortDigest(system.digest)})` : `${system.flake}#${system.attribute}`,
+    "DISK POLICY": ({ diskPolicy }) => diskPolicy ?? "-",
+    NETWORK: ({ network }) => network ?? "-",
+  },
+  diskPolicies: {
+    ROOT: ({ root }) =>
+      Object.entries(root)
+        .map((hint) => hint.join(" "))
+        .join(", ") || "the only disk",
+    WIPE: ({ wipe }) => wipe.root,
+    "OTHER DISKS": ({ wipe }) => (wipe.disks.length === 0 ? wipe.others : "by hints"),
+  },
+  networks: {
+    ADDRESSES: ({ static: range }) => (range === undefined ? "dhcp" : `${range.first} to ${range.last}`),
+    BOND: ({ bond }) => bond?.mode ?? "-",
+    VLAN: ({ vlan }) => String(vlan ?? "-"),
+    MTU: ({ mtu }) => String(mtu ?? "-"),
+  },
+};
+
+const declaredObjects = async (api: Api, kind: Listed["kind"], timeoutMs = 10_000): Promise<readonly Declared[]> =>
+  (await api.call<{ readonly objects: readonly Declared[] }>("GET", apiPaths.declarations.list(kind), { timeoutMs })).objects;
+
+export const completedNames = (
+  kind: Listed["kind"],
+  call: Invocation,
+  shell: Shell,
+  timeoutMs: number,
+): Promise<readonly string[]> =>
+  withFeature(kind, call, shell, async ({ api }) => (await declaredObjects(api, kind, timeoutMs)).map(({ name }) => name));
+
+export const list =
+  ({ kind, plural }: Listed): Run =>
+  async (call, shell) => {
+    const objects = await withFeature(plural, call, shell, ({ api }) => declaredObjects(api, kind), 5);
+    const own = Object.entries(cells[kind]) as readonly (readonly [string, (spec: object) => string])[];
+    const columns: readonly Column<Declared>[] = [
+      { title: "NAME", cell: ({ name }) => name },
+      { title: "MACHINES", cell: ({ machines }) => String(machines), right: true },
+      ...own.map(([title, cell]): Column<Declared> => ({ title, cell: ({ spec }) => printable(cell(spec)), long: "cut" })),
+      { title: "USED BY", cell: ({ usedBy }) => usersText(usedBy), wide: true },
+    ];
+    const table = renderTable(columns, objects, call.output === "wide", shell.columns).trimEnd();
+    printResult(
+      call,
+      shell,
+      { [kind]: objects },
+      objects.length === 0 ? `no ${plural}; to declare some: aether apply FILE` : table,
+    );
+    return exit.done;
+  };
+
+export const show =
+  ({ kind, noun, plural }: Listed): Run =>
+  async (call, shell) => {
+    const name = nameOf(call, GroupName);
+    const object = await withFeature(
+      plural,
+      call,
+      shell,
+      ({ api }) => api.call<Declared>("GET", apiPaths.declarations.get(kind, name)),
+      5,
+    );
+    const facts = factLines({
+      name,
+      version: String(object.version),
+      "used by": usersText(object.usedBy),
+      machines: String(object.machines),
+      history: `aether history ${noun}/${name}`,
+    });
+    const keys = Array.from(keysOf(kind, object.spec, true), ([key, value]) => printable(`${key} = ${value}`));
+    printResult(call, shell, object, `${facts}\n${keys.join("\n")}`);
+    return exit.done;
+  };
+
+const usersText = (users: readonly string[]): string =>
+  `${users.slice(0, 8).join(", ") || "nothing"}${users.length > 8 ? ` and ${users.length - 8} more` : ""}`;

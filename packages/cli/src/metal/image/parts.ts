@@ -1,0 +1,51 @@
+/** What the generic image and the system are both made of. */
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { systemFolder } from "@aether/node/internal/agent/folder";
+import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
+import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
+import { agentUnitText } from "../../cluster/agent/systemd.ts";
+import type { BundleParts } from "../../base/bundle/bundle-files.ts";
+import { ownBundleParts } from "../../base/bundle/bundle.ts";
+import { openDebian, type Debian, type DebianOptions } from "./debian.ts";
+import { Kernel, type KernelName } from "./kernel.ts";
+import { Tools } from "./tools.ts";
+
+export interface PartOptions extends DebianOptions {
+  readonly kernel: KernelName;
+  /** As the kernel's parameter: ttyS1,115200. */
+  readonly console?: string | undefined;
+}
+
+export interface Parts {
+  readonly debian: Debian;
+  readonly tools: Tools;
+  readonly kernel: Kernel;
+  readonly commandLine: string;
+  readonly aether: Required<BundleParts>;
+  /** Changes with any of the above, and with the code that puts them together. */
+  readonly identity: readonly string[];
+}
+
+export type Say = (doing: string) => void;
+
+/** Raise it when the code changes what an image holds. */
+const recipe = "2";
+
+export const agentUnit = agentUnitText(
+  ["/opt/aether/bin/node", ...agentNodeOptions, `/opt/aether/${agentProgramName}`, "agent", "--data-dir", systemFolder],
+  systemFolder,
+);
+
+export async function fetchParts(options: PartOptions, say: Say, aether = ownBundleParts()): Promise<Parts> {
+  say("package lists");
+  const debian = await openDebian(options);
+  say("programs");
+  const tools = await Tools.unpack(debian);
+  say("kernel");
+  const kernel = await Kernel.unpack(debian, tools, options.kernel);
+  const identity = [recipe, tools.folder, kernel.folder, JSON.stringify(kernel.flavour), aether.nodeVersion];
+  return { debian, tools, kernel, commandLine: kernel.commandLine(options.console), aether, identity };
+}
+
+export const digestOf = (from: string | Buffer): string => hash("sha256", typeof from === "string" ? readFileSync(from) : from);

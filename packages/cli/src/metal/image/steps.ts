@@ -1,0 +1,20 @@
+import { stepProgress } from "../../base/terminal/progress.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import type { Say } from "./parts.ts";
+
+export type Step = <A>(work: (say: Say) => Promise<A>, result: (value: NoInfer<A>) => string) => Promise<A>;
+
+/** Each call runs the next of the named steps, and shows its progress. */
+export function steps(names: readonly string[], shell: Shell): Step {
+  const progress = stepProgress(names, { ...shell, now: () => performance.now() });
+  let next = 0;
+  return async (work, result) => {
+    progress.begin(next++);
+    const value = await work((doing) => progress.say(doing)).catch((error: unknown) => {
+      progress.failed("see below");
+      throw error;
+    });
+    progress.done(result(value));
+    return value;
+  };
+}

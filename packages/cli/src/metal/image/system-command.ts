@@ -1,0 +1,64 @@
+/** `aether image system`. */
+import { tagNamePattern, tagText, tagWord } from "@aether/core/internal/workloads/artifact/names";
+import { uploadFile } from "../../workloads/artifact/artifacts.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { bytesText } from "../../base/nodes/profile.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { partOptions, wrongFlag } from "./options.ts";
+import { fetchParts, type PartOptions } from "./parts.ts";
+import { requirePrograms } from "./programs.ts";
+import { steps, type Step } from "./steps.ts";
+import { buildSystem, systemNeeds } from "./system.ts";
+import { requireImageTokens, withImages } from "./tokens.ts";
+
+export const run: Run = (call, shell) => {
+  const [options, name, more] = [
+    partOptions(call, shell),
+    call.text("name") ?? "debian",
+    call.texts("package").flatMap((text) => text.split(",")),
+  ];
+  if (!tagNamePattern.test(name)) throw wrongFlag("name", name, tagWord.expected);
+  const wrong = more.find((one) => !/^[a-z0-9][a-z0-9+.-]{0,99}[a-z0-9+]$/.test(one));
+  if (wrong !== undefined) throw wrongFlag("package", wrong, "the name of a Debian package");
+  requirePrograms(systemNeeds());
+  return withImages(call, shell, async (connection) => {
+    await requireImageTokens(connection.api);
+    const { system } = await provideSystem(connection, shell, steps(systemSteps, shell), { ...options, name, more });
+    const profile = `[profiles.${name.replaceAll(/[^\w-]/g, "-")}]\nsystem = { driver = "image", artifact = "${system.artifact}" }`;
+    printResult(call, shell, system, `# for a fleet file; then: aether apply FILE\n${profile}`);
+    return exit.done;
+  });
+};
+
+export const systemSteps = ["fetch Debian's packages", "build the system", "upload it"];
+
+/** Runs the {@link systemSteps}. What is cached or uploaded already takes no time. */
+export async function provideSystem(
+  connection: Connection,
+  shell: Shell,
+  step: Step,
+  options: PartOptions & { readonly name: string; readonly more: readonly string[] },
+) {
+  const parts = await step(
+    (say) => fetchParts(options, say),
+    ({ kernel }) => `Linux ${kernel.release}`,
+  );
+  const file = await step(
+    (say) => buildSystem(parts, options.more, say),
+    () => "Debian 12",
+  );
+  const uploaded = await step(
+    (say) => {
+      const inStep = { ...shell, errIsTerminal: false, err: (line: string) => say(line.trim()) };
+      return uploadFile(connection, inStep, file, { name: options.name, temporary: false });
+    },
+    (done) => `${tagText(done)}, ${bytesText(done.bytes)}`,
+  );
+  return {
+    parts,
+    system: { artifact: tagText(uploaded), digest: uploaded.digest, bytes: uploaded.bytes, kernel: parts.kernel.release },
+  };
+}

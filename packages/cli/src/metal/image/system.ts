@@ -1,0 +1,124 @@
+/** Aether's Debian system, in the form of docs/internals/installer.md. */
+import { spawnSync } from "node:child_process";
+import { createReadStream, createWriteStream } from "node:fs";
+import { mkdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { createZstdCompress } from "node:zlib";
+import { bundleFiles } from "../../base/bundle/bundle-files.ts";
+import { cached } from "./cache.ts";
+import { debianNeeds, suite, type Debian } from "./debian.ts";
+import { systemInit } from "./init-scripts.ts";
+import { packInitramfs, zstdOptions } from "./initramfs.ts";
+import { digestOf, type Parts, type Say } from "./parts.ts";
+import { runProgram, type Needs } from "./programs.ts";
+import { systemChanges, type Changes } from "./system-changes.ts";
+import { withoutSymbols } from "./tools.ts";
+import { makeUki } from "./uki.ts";
+
+const isRoot = (): boolean => process.geteuid?.() === 0;
+
+export const systemNeeds = (): Needs => ({
+  ...debianNeeds,
+  mmdebstrap: "mmdebstrap",
+  mke2fs: "e2fsprogs",
+  ...(isRoot() ? {} : { fakeroot: "fakeroot", newuidmap: "uidmap" }),
+});
+
+const packages = "systemd-sysv systemd-timesyncd udev dbus kmod iproute2 e2fsprogs openssh-server sudo libstdc++6".split(" ");
+
+/** What belongs to one machine, or to the computer that builds. Licences stay. */
+const cleanUp = `cd "$1" &&
+rm -rf etc/ssh/ssh_host_* etc/machine-id var/lib/dbus/machine-id etc/hostname etc/resolv.conf etc/dpkg/dpkg.cfg.d/99mmdebstrap &&
+rm -rf usr/share/man/* usr/share/info/* usr/share/locale/* var/cache/debconf/*-old &&
+find usr/share/doc -type f ! -name copyright -delete`;
+
+/** A cached tar of Debian as mmdebstrap installs it. */
+export async function debianRoot(debian: Debian, more: readonly string[], say: Say): Promise<string> {
+  const wanted = [...packages, ...more];
+  const versions = await debian.resolve(["?essential", "apt", ...wanted]);
+  const folder = await cached(debian.cache, "debian", [versions, cleanUp, debian.sourcesFile], async (draft) => {
+    // In a namespace its mounts end with it, however it ends.
+    const mode = isRoot() && spawnSync("unshare", ["--mount", "true"]).status !== 0 ? "root" : "unshare";
+    const options = [`--mode=${mode}`, "--variant=apt", "--dpkgopt=force-unsafe-io", `--include=${wanted.join(",")}`];
+    const hooks = ["--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr", `--customize-hook=${cleanUp}`];
+    await runProgram(["mmdebstrap", ...options, ...hooks, suite, join(draft, "root.tar"), debian.sourcesFile], {
+      say: (line) => /^I: [a-z ]+\.{3}$/.test(line) && say(line.slice(3, -3)),
+      hint: "without root it needs user namespaces, and a line for you in /etc/subuid and /etc/subgid; else run this with sudo",
+    });
+  });
+  return join(folder, "root.tar");
+}
+
+/** The cached file. `more`: further Debian packages. */
+export async function buildSystem(parts: Parts, more: readonly string[], say: Say): Promise<string> {
+  const { debian, tools, kernel, aether, commandLine, identity } = parts;
+  const root = await debianRoot(debian, more, say);
+  const changes = systemChanges[kernel.name];
+  const digests = bundleFiles(aether).map(({ name, from }) => [name, from === aether.node ? "" : digestOf(from)]);
+  const inputs = [identity, root, digests, commandLine, systemInit, rootScript, changes];
+  const folder = await cached(debian.cache, "system", inputs, async (draft) => {
+    say("root file system");
+    await fillOverlay(join(draft, "overlay"), parts, changes);
+    const rootBytes = await makeRoot(draft, root, changes.removed);
+    say("boot file");
+    const init = { bytes: systemInit, executable: true };
+    const initramfs = await packInitramfs({ ...(await tools.userland()), ...(await kernel.entries("boot")), init });
+    const boot = { stub: tools.efiStub, kernel: kernel.image, initramfs };
+    await writeFile(
+      join(draft, "boot.efi"),
+      makeUki({ ...boot, commandLine: `${commandLine} aether.root=aether-root-00000000` }),
+    );
+    await writeFile(join(draft, "aether-system.json"), `${JSON.stringify({ format: 1, rootBytes, kernel: kernel.release })}\n`);
+    const entries = ["aether-system.json", "boot.efi", "root.ext4.zst"];
+    const options = ["--format=ustar", "--owner=0", "--group=0", "--remove-files"];
+    await runProgram(["tar", ...options, "-cf", "aether-system.tar", ...entries], { cwd: draft });
+  });
+  return join(folder, "aether-system.tar");
+}
+
+/** All that Aether adds to Debian. */
+async function fillOverlay(overlay: string, { kernel, aether }: Parts, { files, links }: Changes): Promise<void> {
+  const place = async (path: string): Promise<string> => {
+    await mkdir(dirname(join(overlay, path)), { recursive: true });
+    return join(overlay, path);
+  };
+  await kernel.install("system", join(overlay, "usr"));
+  for (const { name, from, executable } of bundleFiles(aether)) {
+    const bytes = typeof from === "string" ? await readFile(from) : from;
+    await writeFile(await place(`opt/${name}`), from === aether.node ? withoutSymbols(bytes) : bytes, {
+      mode: executable ? 0o755 : 0o644,
+    });
+  }
+  for (const [path, text] of Object.entries(files)) await writeFile(await place(path), text);
+  for (const [path, target] of Object.entries(links)) await symlink(target, await place(path));
+}
+
+/** Under fakeroot, so that files have their owners without anyone being root. 24 MiB are the journal and room for the installer. */
+const rootScript = `umask 022
+mkdir root
+tar -xpf "$1" --numeric-owner --exclude='./dev/*' -C root
+shift
+(cd root && rm -rf "$@")
+chmod -R u=rwX,go=rX overlay
+cp -RPf overlay/. root/
+touch -d 2020-01-01 root/usr
+files=$(find root | wc -l)
+blocks=$(find root -printf '%s\\n' | awk '{ sum += int(($1 + 4095) / 4096) } END { print sum }')
+inodes=$((files + 2000 > blocks / 4 ? files + 2000 : blocks / 4))
+mke2fs -q -t ext4 -b 4096 -I 256 -N $inodes -m 1 -J size=16 -L aether-root -d root root.ext4 $((blocks * 102 / 100 + inodes / 16 + 6144))
+rm -rf root overlay`;
+
+/** Writes root.ext4.zst, and gives its size when unpacked. */
+async function makeRoot(cwd: string, debianTar: string, removed: readonly string[]): Promise<number> {
+  await runProgram([...(isRoot() ? [] : ["fakeroot"]), "sh", "-ec", rootScript, "sh", debianTar, ...removed], { cwd });
+  const image = join(cwd, "root.ext4");
+  const { size } = await stat(image);
+  await pipeline(
+    createReadStream(image, { highWaterMark: 1 << 20 }),
+    createZstdCompress(zstdOptions),
+    createWriteStream(`${image}.zst`),
+  );
+  await rm(image);
+  return size;
+}

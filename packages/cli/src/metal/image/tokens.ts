@@ -1,0 +1,76 @@
+/** Image tokens. The secret is drawn here, and only its hash goes to the cluster. */
+import { randomUUID } from "node:crypto";
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
+import type { Api, NodesAnswer } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { readCredentials } from "../../base/context/credentials.ts";
+import { allItems, type ListRoute } from "../../base/context/list-items.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+
+export const withImages = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
+  withFeature("machines", call, shell, use, 5);
+
+/** A cluster that is too old, or a person who may not, learns it before anything is downloaded. */
+export const requireImageTokens = (api: Api): Promise<unknown> => api.call("GET", `${apiPaths.imageTokens.list}?limit=1`);
+
+export async function createToken({ api, context }: Connection, uses: number, ttlMs: number) {
+  const { text, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
+  const options = { body: { hash, uses, ttlMs }, idempotencyKey: randomUUID() };
+  const { answer } = await api.call<{ readonly answer: { id: string; expires: number } }>(
+    "POST",
+    apiPaths.imageTokens.create,
+    options,
+  );
+  return { text, ...answer };
+}
+
+export const revokeToken = (api: Api, id: string): Promise<unknown> =>
+  api.call("POST", apiPaths.imageTokens.revoke(id), { idempotencyKey: randomUUID() });
+
+/** Their ports for agents. */
+export async function memberAddresses(api: Api): Promise<readonly string[]> {
+  const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+  return nodes.flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
+}
+
+const route: ListRoute<ImageTokenShown> = { path: apiPaths.imageTokens.list, name: "tokens", idOf: ({ id }) => id };
+
+const columns: readonly Column<ImageTokenShown>[] = [
+  { title: "ID", cell: ({ id }) => id },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "MACHINES", cell: ({ used, uses }) => `${used} of ${uses}` },
+  { title: "EXPIRES (UTC)", cell: ({ expires }) => momentText(expires) },
+  { title: "BY", cell: ({ createdBy }) => printable(createdBy), spare: 1 },
+];
+
+export const list: Run = async (call, shell) => {
+  const { index, items: tokens } = await withImages(call, shell, ({ api }) => allItems(api, route));
+  if (call.output === "json") shell.out(`${JSON.stringify({ index, tokens })}\n`);
+  else if (tokens.length > 0) shell.out(renderTable(columns, tokens, call.output === "wide", shell.columns));
+  else shell.err("no image has a token; to make one: aether image build\n");
+  return exit.done;
+};
+
+export const revoke: Run = async (call, shell) => {
+  const id = call.arg("id").toLowerCase();
+  // It is not repeated: it may be a whole token.
+  if (!/^[0-9a-f]{12}$/.test(id)) throw usage("a token's id is 12 hex digits", "see: aether image token list");
+  await withImages(call, shell, ({ api }) => revokeToken(api, id));
+  printResult(
+    call,
+    shell,
+    { id, state: "revoked" },
+    `token ${id} is revoked: its image enrolls and installs no machine any more`,
+  );
+  return exit.done;
+};

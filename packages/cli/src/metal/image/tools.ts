@@ -1,0 +1,85 @@
+/** Debian's programs for an initramfs. They run on this computer too, under their own loader and libraries. */
+import { existsSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import type { Debian } from "./debian.ts";
+import type { Entries, Entry } from "./initramfs.ts";
+import { runProgram } from "./programs.ts";
+
+const wanted = ["busybox-static", "dosfstools", "e2fsprogs", "fdisk", "kmod", "libstdc++6", "socat", "systemd-boot-efi"];
+const libraries = "lib/x86_64-linux-gnu";
+const loader = "ld-linux-x86-64.so.2";
+
+export class Tools {
+  readonly folder: string;
+
+  static async unpack(debian: Debian): Promise<Tools> {
+    const isNeeded = (one: string): boolean => /^z?lib/.test(one) || wanted.some((name) => one.startsWith(`${name}=`));
+    return new Tools(await debian.unpack("tools", (await debian.resolve(wanted)).filter(isNeeded)));
+  }
+
+  constructor(folder: string) {
+    this.folder = folder;
+  }
+
+  /** Wherever its package has put it. */
+  pathOf(program: string): string {
+    const path = ["bin", "sbin", "usr/bin", "usr/sbin"].map((place) => join(this.folder, place, program)).find(existsSync);
+    if (path === undefined)
+      throw new Failure(exit.failed, `${program} is not in ${this.folder}`, "remove that folder, and run this again");
+    return path;
+  }
+
+  read(path: string): Buffer {
+    return readFileSync(join(this.folder, path));
+  }
+
+  get efiStub(): Buffer {
+    return this.read("usr/lib/systemd/boot/efi/linuxx64.efi.stub");
+  }
+
+  /** Writes the indexes of the modules below `root`. */
+  async depmod(root: string, release: string): Promise<void> {
+    await runProgram([...this.#loader(), "--argv0", "depmod", this.pathOf("kmod"), "--basedir", root, release]);
+  }
+
+  /** Busybox, modprobe and mount points, and more programs by their path in the initramfs; all with their libraries. */
+  async userland(more: Readonly<Record<string, string>> = {}): Promise<Entries> {
+    const busybox = this.pathOf("busybox");
+    const entries: Record<string, Entry> = { sbin: { link: "usr/sbin" } };
+    for (const folder of ["dev", "proc", "sys", "run", "tmp", "mnt", "etc", "root"]) entries[folder] = "folder";
+    for (const applet of (await runProgram([busybox, "--list"])).trim().split("\n"))
+      entries[`bin/${applet}`] = { link: "busybox" };
+    entries["bin/busybox"] = executable(busybox);
+    entries[`lib64/${loader}`] = executable(join(this.folder, libraries, loader));
+    for (const [path, from] of Object.entries({ "usr/sbin/modprobe": this.pathOf("kmod"), ...more })) {
+      entries[path] = executable(from);
+      for (const library of await this.#librariesOf(from)) entries[`${libraries}/${basename(library)}`] ??= executable(library);
+    }
+    return entries;
+  }
+
+  async #librariesOf(program: string): Promise<readonly string[]> {
+    const listed = await runProgram([...this.#loader(), "--list", program]);
+    const paths = [...listed.matchAll(/^\t[^/\s]+ => (.+) \(0x/gm)].map(([, path = ""]) => path);
+    const foreign = paths.find((path) => !path.startsWith(this.folder));
+    if (foreign === undefined) return paths;
+    const hint = "use an official build of Node, or Aether's Debian package";
+    throw new Failure(exit.failed, `${program} needs ${basename(foreign)}, which images do not have`, hint);
+  }
+
+  #loader(): readonly string[] {
+    const path = [libraries, `usr/${libraries}`].map((place) => join(this.folder, place)).join(":");
+    return [join(this.folder, libraries, loader), "--library-path", path];
+  }
+}
+
+const executable = (path: string): Entry => ({ bytes: withoutSymbols(readFileSync(path)), executable: true });
+
+/** An ELF file up to the end of its last segment, and without section headers (elf(5)). That takes 18 MB off Node. */
+export function withoutSymbols(elf: Buffer): Buffer {
+  const [first, size, count] = [Number(elf.readBigUInt64LE(0x20)), elf.readUInt16LE(0x36), elf.readUInt16LE(0x38)];
+  const endOf = (header: number): number => Number(elf.readBigUInt64LE(header + 8) + elf.readBigUInt64LE(header + 32));
+  const end = Math.max(...Array.from({ length: count }, (_, at) => endOf(first + at * size)));
+  return elf.subarray(0, end).fill(0, 0x28, 0x30).fill(0, 0x3c, 0x40);
+}

@@ -1,0 +1,36 @@
+/** The lab's machines as the cluster knows them. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { allItems, type ListRoute } from "../../base/context/list-items.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import type { Box } from "./lab-file.ts";
+
+const route: ListRoute<MachineShown> = { path: apiPaths.machines.list, name: "machines", idOf: ({ name }) => name };
+const reason = "aether lab down";
+const drainMs = 30_000;
+
+/** In the order of the boxes. Undefined: not discovered. */
+export async function rowsOf(api: Api, boxes: readonly Box[]): Promise<readonly (MachineShown | undefined)[]> {
+  const { items } = await allItems(api, route);
+  return boxes.map(({ uuid }) => items.find(({ identity }) => identity.uuid === uuid));
+}
+
+/** Retires and forgets them, and gives their names. A node that answers gets some time to hand its work on. */
+export async function removeRows(api: Api, boxes: readonly Box[], say: (text: string) => void): Promise<readonly string[]> {
+  const post = (path: string, body?: object) => api.call("POST", path, { body, idempotencyKey: randomUUID() });
+  const [removed, forceAt] = [[] as string[], performance.now() + drainMs];
+  return waitFor({ what: "the machines are retired", withinMs: 2 * drainMs, everyMs: 300, say }, async () => {
+    const rows = (await rowsOf(api, boxes)).filter((row) => row !== undefined);
+    for (const { name, phase, link, request } of rows) {
+      const serves = phase === "active" || phase === "draining";
+      const force = !serves || link !== "reachable" || performance.now() > forceAt;
+      if (phase === "retired") await post(apiPaths.machines.forget(name)).then(() => removed.push(name));
+      else if (["installing", "installed", "rescue"].includes(phase)) await post(apiPaths.machines.fail(name), { reason });
+      else if (!serves || request?.reason !== reason || request.force !== force)
+        await post(apiPaths.machines.retire(name), { keepDisks: true, force, reason });
+    }
+    return rows.length === 0 ? { ready: removed.toSorted() } : { waiting: `retiring ${rows.map(({ name }) => name).join(", ")}` };
+  });
+}

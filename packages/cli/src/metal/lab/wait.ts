@@ -1,0 +1,75 @@
+/** `aether lab wait`. */
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { waitOutOutage } from "../../fencing/fence/api.ts";
+import { withImages } from "../image/tokens.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import type { SystemResource } from "./bmc.ts";
+import { findLab, withBmc } from "./client.ts";
+import { boxesOf } from "./lab-file.ts";
+import { rowsOf } from "./rows.ts";
+
+/** `next`: nothing happens before somebody types this. */
+interface Standing {
+  readonly text: string;
+  readonly isActive?: boolean;
+  readonly next?: string;
+}
+
+/** The cluster needs a moment to act on what was typed just before. */
+const stuckMs = 10_000;
+
+export const run: Run = async (call, shell) => {
+  const { lab, files } = await findLab(call, shell);
+  const [boxes, progress] = [boxesOf(lab), follow(shell)];
+  const waiting = { what: "all machines are active", withinMs: call.duration("timeout") ?? 600_000, everyMs: 1_000 };
+  let [before, changed] = [[] as readonly string[], performance.now()];
+  const rows = await withImages(call, shell, ({ api }) =>
+    withBmc(files, (bmc) =>
+      waitFor({ ...waiting, hint: "see what a machine says: aether lab console BOX" }, async () => {
+        const [systems, found] = await Promise.all([bmc.readAll(boxes), rowsOf(api, boxes).catch(waitOutOutage)]);
+        if ("waiting" in found) {
+          if (!before.includes(found.waiting)) progress.tell(found.waiting);
+          before = [found.waiting];
+          return found;
+        }
+        const standings = systems.map((system, at) => standingOf(system, found[at]));
+        const news = standings.filter(({ text }) => !before.includes(text));
+        for (const { text } of news) progress.tell(text);
+        [before, changed] = [standings.map(({ text }) => text), news.length > 0 ? performance.now() : changed];
+        const open = standings.filter(({ isActive }) => isActive !== true);
+        if (open[0] === undefined) return { ready: found };
+        if (open.every(({ next }) => next !== undefined) && performance.now() - changed > stuckMs)
+          throw new Failure(exit.notReady, open.map(({ text }) => text).join("\n  "), open[0].next ?? "");
+        return { waiting: open[0].text, advanced: news.length > 0 };
+      }),
+    ),
+  );
+  const machines = rows.map((row, at) => ({ box: boxes[at]?.name, name: row?.name, phase: row?.phase, node: row?.node }));
+  printResult(
+    call,
+    shell,
+    { machines },
+    `${counted(machines.length, "machine")} active: ${machines.map(({ node }) => node).join(", ")}`,
+  );
+  return exit.done;
+};
+
+function standingOf({ Id: box, PowerState, Oem }: SystemResource, row: MachineShown | undefined): Standing {
+  const { fault } = Oem.Aether;
+  if (PowerState === "Off")
+    return { text: `${box} is off${fault === null ? "" : `: ${printable(fault)}`}`, next: `aether lab power ${box} on` };
+  if (row === undefined) return { text: `${box} boots the image` };
+  const { phase, link, power, held, waits, progress } = row;
+  // A fence is proven before its node is missed: the link may still be reachable.
+  if (phase === "active" && link === "reachable" && power !== "off") return { text: `${box} is active`, isActive: true };
+  if (phase === "active") return { text: `${box} ${link === "installer" ? "runs the image" : "waits for its agent"}` };
+  if (held && waits !== null)
+    return { text: printable(`${box} is ${phase}, and waits for ${waits.for}`), next: printable(waits.next) };
+  return { text: `${box} is ${phase}${phase === "installing" && progress !== null ? `: ${printable(progress.step)}` : ""}` };
+}

@@ -1,0 +1,48 @@
+/** What the commands about machines ask of the cluster. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { nodeName } from "@aether/core/internal/kernel/grammar";
+import type { MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { allItems, type ListRoute } from "../../base/context/list-items.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export const machinesRoute: ListRoute<MachineShown> = {
+  path: apiPaths.machines.list,
+  name: "machines",
+  idOf: ({ name }) => name,
+};
+
+export function readMachine(api: Api, given: string, stale = false): Promise<MachineDetail> {
+  const name = given.toLowerCase();
+  if (!nodeName.pattern.test(name))
+    throw usage(`${JSON.stringify(given.slice(0, 64))} is no name of a machine`, "see: aether machine list");
+  return api.call("GET", apiPaths.machines.get(name) + (stale ? "?consistency=stale" : ""));
+}
+
+export async function withMachines(call: Invocation, shell: Shell, use: (api: Api) => Promise<unknown>): Promise<number> {
+  await withFeature("machines", call, shell, ({ api }) => use(api), 5);
+  return exit.done;
+}
+
+export const withMachine = (
+  call: Invocation,
+  shell: Shell,
+  use: (api: Api, machine: MachineDetail) => Promise<unknown>,
+): Promise<number> => withMachines(call, shell, async (api) => use(api, await readMachine(api, call.arg("machine"))));
+
+/** Of machines and of their nodes. */
+export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
+  withFeature("machines", call, shell, async ({ api }) => {
+    const { items } = await allItems(api, machinesRoute, { timeoutMs, stale: true });
+    return [...new Set(items.flatMap(({ name, node }) => [node ?? name, name]))];
+  });
+
+/** The query of those parameters that have a value. */
+export function queryOf(parameters: Readonly<Record<string, string | number | undefined>>): string {
+  const query = new URLSearchParams();
+  for (const [key, value] of Object.entries(parameters)) if (value !== undefined) query.set(key, String(value));
+  return `?${query.toString()}`;
+}

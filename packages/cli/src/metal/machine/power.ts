@@ -1,0 +1,41 @@
+/** `aether machine power` and `bmc`: the operations of nodes, under the name that the machine's switches have. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { MachineSwitch } from "@aether/core/internal/metal/machine-power/routes";
+import { confirmOff } from "../../fencing/fence/confirm.ts";
+import { levelsOperation } from "../../fencing/fence/levels.ts";
+import { powerOperation } from "../../fencing/fence/power.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { withMachine } from "./api.ts";
+import { nodeOf } from "./by-node.ts";
+import { machinePowerActions } from "./commands.ts";
+
+export const power: Run = (call, shell) => {
+  const action = machinePowerActions.find((each) => each === call.arg("action").toLowerCase());
+  if (action === undefined)
+    throw usage(
+      `${JSON.stringify(call.arg("action").slice(0, 64))} is none of ${machinePowerActions.join(", ")}`,
+      "for example: aether machine power worker-1 status",
+    );
+  if (action === "confirm-off") return withMachine(call, shell, (api, machine) => confirmOff(api, nodeOf(machine), call, shell));
+  const operation = powerOperation(call, shell);
+  return withMachine(call, shell, async (api, { name }) => {
+    const { target, switches } = await api.call<MachineSwitch>("GET", apiPaths.machinePower.switch(name));
+    if (switches === 0)
+      throw new Failure(
+        exit.rejected,
+        `machine ${name} has no power switch`,
+        `do it by hand, or declare its BMC: aether machine bmc ${name} FILE`,
+      );
+    await operation(api, target);
+  });
+};
+
+export const bmc: Run = async (call, shell) => {
+  const operation = await levelsOperation(call, shell);
+  return withMachine(call, shell, async (api, { name }) => {
+    // It is refused where another box has the machine's name.
+    await api.call("GET", apiPaths.machinePower.switch(name));
+    await operation(api, name);
+  });
+};

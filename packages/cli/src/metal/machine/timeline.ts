@@ -1,0 +1,42 @@
+/** A machine's events as lines, each with the time since the one before. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { eventCatalog } from "@aether/core/internal/catalog";
+import { describeEvent } from "@aether/core/internal/metal/machine/describe";
+import type { Api, EntryAnswer, HistoryAnswer } from "../../base/context/api.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
+
+const line = (time: string, took: string, phase: string, text: string): string =>
+  `${time.padEnd(19)}  ${took.padStart(8)}  ${phase.padEnd(15)}  ${text}\n`;
+
+export const timelineHead = line("TIME", "AFTER", "PHASE", "EVENT");
+
+export class Timeline {
+  readonly #machine: string;
+  #index: number;
+  #at: number | undefined;
+
+  /** It begins after the entry `index`. */
+  constructor(machine: string, index = 0) {
+    [this.#machine, this.#index] = [machine, index];
+  }
+
+  /** The entries that have not been told yet. */
+  async news(api: Api): Promise<readonly EntryAnswer[]> {
+    const path = `${apiPaths.log.history("machine", this.#machine)}?limit=1000&from=${this.#index + 1}`;
+    return (await api.call<HistoryAnswer>("GET", path)).entries;
+  }
+
+  /** The entry with this machine's events only, and its lines. */
+  tell(entry: EntryAnswer, prefix = ""): { readonly entry: EntryAnswer; readonly text: string } {
+    const events = entry.events.filter(({ id, type }) => id === this.#machine && eventCatalog.get(type)?.noun === "machine");
+    const took = this.#at === undefined ? "" : `+${humanDuration(entry.at - this.#at)}`;
+    [this.#index, this.#at] = [entry.index, entry.at];
+    const lines = events.map((event, at) => {
+      const { text, phase } = describeEvent(event);
+      return line(momentText(entry.at), at === 0 ? took : "", phase ?? "", prefix + printable(text));
+    });
+    return { entry: { ...entry, events }, text: lines.join("") };
+  }
+}

@@ -1,0 +1,159 @@
+/** The commands that change a machine's phase. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { MachineDetail, WipePreview } from "@aether/core/internal/metal/machine/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { post } from "../../fencing/fence/api.ts";
+import { nodeNamed } from "../../base/members/node-name.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { queryOf, readMachine, withMachine, withMachines } from "./api.ts";
+import { followMachines, type Asked, type Goal } from "./follow.ts";
+import { statusText, titleOf, wipesText } from "./text.ts";
+
+const paths = apiPaths.machines;
+const serves = ({ phase, request }: MachineDetail): boolean => (phase === "active" || phase === "draining") && request === null;
+const hasNode = ({ phase }: MachineDetail): boolean => ["active", "draining", "rescue", "reprovisioning"].includes(phase);
+const active: Goal = { what: "active", isReached: serves };
+
+const choiceOf = (call: Invocation) => ({ class: call.text("class"), pool: call.text("pool"), node: call.text("node") });
+
+/** With several machines, `-o json` has one line for each. */
+async function finish(api: Api, asked: readonly Asked[], goal: Goal | null, call: Invocation, shell: Shell): Promise<void> {
+  const machines =
+    goal === null || call.switched("detach")
+      ? await Promise.all(asked.map(({ name }) => readMachine(api, name)))
+      : await followMachines(api, asked, goal, call, shell);
+  for (const machine of machines) {
+    const { waits } = machine;
+    const next = waits === null || waits.next.includes(" history ") ? "" : `\nnext: ${printable(waits.next)}`;
+    printResult(call, shell, machine, statusText(machine) + next);
+  }
+}
+
+async function ask(api: Api, name: string, path: (name: string) => string, body?: object): Promise<Asked> {
+  return { name, index: (await post(api, path(name), body && { body })).index };
+}
+
+export const approve: Run = (call, shell) =>
+  withMachines(call, shell, async (api) => {
+    const [given, names, asked] = [call.texts("machine"), new Set<string>(), new Array<Asked>()];
+    if (given.length > 1 && call.text("node") !== undefined)
+      throw usage("--node names one machine's node", "approve them one by one");
+    for (const name of given) names.add((await readMachine(api, name)).name);
+    for (const name of names) asked.push(await ask(api, name, paths.approve, choiceOf(call)));
+    await finish(api, asked, active, call, shell);
+  });
+
+function forceOf(call: Invocation) {
+  const [force, reason] = [call.switched("force"), call.text("reason")];
+  if (force && (reason ?? "").trim() === "") throw usage("--force needs --reason", "say why: it stays in the history");
+  return { force, reason };
+}
+
+/** Shows the disks, and asks. The cluster refuses the answer if it would wipe others by then. */
+async function consentedDisks(
+  api: Api,
+  machine: MachineDetail,
+  query: object,
+  call: Invocation,
+  shell: Shell,
+): Promise<readonly string[]> {
+  const { wipes, refusal } = await api.call<WipePreview>("GET", paths.wipes(machine.name) + queryOf({ ...query }));
+  // The command itself is refused, with a hint.
+  if (refusal !== null) return [];
+  shell.err(`disks of ${titleOf(machine)} that are wiped:\n${wipesText(wipes).join("\n") || "  none"}\n`);
+  const what = `this wipes ${counted(wipes.length, "disk")} of ${titleOf(machine)}`;
+  if (!call.switched("consent-wipe") && !shell.inIsTerminal)
+    throw new Failure(
+      exit.rejected,
+      `${what}, and there is no terminal to confirm it on`,
+      "add --consent-wipe if this is what you want",
+    );
+  await confirmByName(shell, what, machine.node ?? machine.name, call.switched("consent-wipe"));
+  return wipes.map(({ id }) => id);
+}
+
+const installing =
+  (path: (name: string) => string): Run =>
+  (call, shell) =>
+    withMachine(call, shell, async (api, before) => {
+      const { pool, ...choice } = choiceOf(call);
+      const options = { ...choice, pool, ...forceOf(call) };
+      const isRefused = path === paths.install && hasNode(before);
+      const disks = isRefused ? [] : await consentedDisks(api, before, { verb: "install", ...choice }, call, shell);
+      const asked = await ask(api, before.name, path, { ...options, disks });
+      const isReached = (now: MachineDetail) => serves(now) && now.system?.plan !== before.system?.plan;
+      await finish(api, [asked], { what: "active with a new system", isReached }, call, shell);
+    });
+
+export const install = installing(paths.install);
+export const reinstall = installing(paths.reinstall);
+
+export const release: Run = (call, shell) =>
+  withMachine(call, shell, async (api, machine) => {
+    const body = {
+      ...forceOf(call),
+      disks: hasNode(machine) ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [],
+    };
+    const goal: Goal = { what: "released", isReached: ({ request, disks }) => request === null && disks === "clean" };
+    await finish(api, [await ask(api, machine.name, paths.release, body)], goal, call, shell);
+  });
+
+export const retire: Run = (call, shell) =>
+  withMachine(call, shell, async (api, machine) => {
+    const [options, keepDisks] = [forceOf(call), call.switched("keep-disks")];
+    if (keepDisks && call.switched("consent-wipe"))
+      throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
+    const wipes = !keepDisks && hasNode(machine);
+    const disks = wipes ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [];
+    const asked = await ask(api, machine.name, paths.retire, { ...options, keepDisks, disks });
+    await finish(api, [asked], { what: "retired", isReached: ({ phase }) => phase === "retired" }, call, shell);
+  });
+
+export const rescue: Run = (call, shell) =>
+  withMachine(call, shell, async (api, { name }) => {
+    if (call.switched("end")) return finish(api, [await ask(api, name, paths.endRescue)], active, call, shell);
+    const asked = await ask(api, name, paths.rescue, { force: call.switched("force"), reason: call.text("reason") });
+    await finish(api, [asked], { what: "in rescue", isReached: ({ phase }) => phase === "rescue" }, call, shell);
+  });
+
+export const cancel: Run = (call, shell) =>
+  withMachine(call, shell, async (api, { name }) => finish(api, [await ask(api, name, paths.cancel)], null, call, shell));
+
+export const fail: Run = (call, shell) =>
+  withMachine(call, shell, async (api, { name }) =>
+    finish(api, [await ask(api, name, paths.fail, { reason: call.text("reason") })], null, call, shell),
+  );
+
+export const forget: Run = (call, shell) =>
+  withMachine(call, shell, async (api, { name }) =>
+    printResult(
+      call,
+      shell,
+      await ask(api, name, paths.forget),
+      `${name} is forgotten; if it boots the image, it is discovered again`,
+    ),
+  );
+
+export const adopt: Run = (call, shell) =>
+  withMachines(call, shell, async (api) => {
+    const { index, answer } = await post(api, paths.adopt(await nodeNamed(api, call.arg("node"))));
+    const { machine: name } = answer as { readonly machine: string };
+    if (!call.switched("detach"))
+      await waitFor(
+        {
+          what: `the agent of ${name} has reported`,
+          withinMs: 60_000,
+          everyMs: 200,
+          hint: `it is adopted; see: aether machine show ${name}`,
+        },
+        async () => ((await readMachine(api, name)).boot === null ? { waiting: "no report yet" } : { ready: null }),
+      );
+    await finish(api, [{ name, index }], null, call, shell);
+  });

@@ -1,0 +1,199 @@
+/** `aether alert list|show|history|ack` and `aether alert silence …`. */
+import { randomUUID } from "node:crypto";
+import { alertsLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
+import type {
+  AlertDetail,
+  AlertHistory,
+  AlertList,
+  AlertShown,
+  EpisodeShown,
+  SilenceList,
+  SilenceShown,
+} from "@aether/core/internal/monitoring/alert/shapes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { Api, MemberAnswer, Written } from "../../base/context/api.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Paint, Shell } from "../../base/terminal/shell.ts";
+import { consistencyOf } from "../../base/terminal/stale.ts";
+import { spanOf } from "../../base/terminal/span.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { hinted, nearRule } from "./near-names.ts";
+import { withAlerts } from "./with-alerts.ts";
+
+export const paintSeverity = (severity: string, paint: Paint): string =>
+  paint(severity === "critical" ? "red" : "yellow", severity);
+
+const ago = (at: number): string => spanText(Math.max(0, Date.now() - at));
+
+function stateText({ state, silenced, acknowledged, flapping }: AlertShown): string {
+  if (state === "resolved") return state;
+  return silenced ? "silenced" : acknowledged === null ? (flapping ? "flapping" : "firing") : "acknowledged";
+}
+
+const table = <Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  call: Invocation,
+  shell: Shell,
+  ifNone: string,
+): string => (rows.length === 0 ? ifNone : renderTable(columns, rows, call.output === "wide", shell.columns).trimEnd());
+
+export const list = withAlerts(async (api, call, shell) => {
+  const answer = await api.call<AlertList>("GET", `${apiPaths.alerts.list}?${consistencyOf(call)}`);
+  // Below the level nothing is judged, which must not read as good news.
+  if (
+    answer.alerts.length === 0 &&
+    ((await api.call<MemberAnswer>("GET", apiPaths.health.member)).featureLevel ?? 1) < alertsLevel
+  )
+    throw new Failure(
+      exit.rejected,
+      `alerts need feature level ${alertsLevel}, and this cluster is below it`,
+      "see: aether cluster upgrade --help",
+    );
+  const columns: readonly Column<AlertShown>[] = [
+    { title: "ALERT", cell: ({ id }) => printable(id) },
+    { title: "SEVERITY", cell: ({ severity }) => paintSeverity(severity, shell.paint) },
+    { title: "STATE", cell: stateText, spare: 1 },
+    { title: "FOR", cell: ({ since }) => ago(since), spare: 2 },
+    { title: "WHAT", cell: ({ summary }) => printable(summary), long: "wrap", narrowsFirst: true },
+    { title: "NEXT", cell: ({ next }) => printable(next.command), wide: true },
+  ];
+  printResult(call, shell, answer, table(columns, answer.alerts, call, shell, "no alert fires"));
+  return exit.done;
+});
+
+const endings = { well: "", gone: " (its subject is gone)", rule: " (its rule is off)" };
+
+const lasted = ({ since, resolved }: EpisodeShown): string =>
+  resolved === null ? "still fires" : spanText(Math.max(0, resolved.at - since));
+
+export const show = withAlerts(async (api, call, shell) => {
+  const alert = await named(api, call)
+    .then((id) => api.call<AlertDetail>("GET", `${apiPaths.alerts.get(id)}?${consistencyOf(call)}`))
+    .catch(hinted(() => nearRule(api, patternOf(call))));
+  const { id, severity, summary, since, resolved, acknowledged, next, subjects, silences, episodes, flapping } = alert;
+  const note = (text: string): string => (text === "" ? "" : `: ${text}`);
+  const facts = [
+    ["what", summary],
+    ["since", `${momentText(since)} (${ago(since)} ago)`],
+    ...(resolved === null
+      ? [["next", `${next.when}: ${next.command}`]]
+      : [["resolved", `${momentText(resolved.at)}${endings[resolved.why]}`]]),
+    ...(subjects.length === 0 ? [] : [["subjects", subjects.join(", ")]]),
+    ...(acknowledged === null
+      ? []
+      : [["acknowledged", `by ${acknowledged.by} at ${momentText(acknowledged.at)}${note(acknowledged.note)}`]]),
+    ...silences.map(({ pattern, until, by, because }) => [
+      "silenced",
+      `${pattern} by ${by} until ${momentText(until)}${note(because)}`,
+    ]),
+    ...(flapping ? [["flapping", "it has come and gone often, so it is resolved only after a longer quiet"]] : []),
+    ...episodes
+      .slice(1)
+      .map((episode) => ["before", `${momentText(episode.since)}, ${episode.severity}, for ${lasted(episode)}`]),
+  ];
+  const lines = facts.map(([name = "", text = ""]) => `${name.padEnd(14)}${printable(text)}`);
+  printResult(
+    call,
+    shell,
+    alert,
+    [`${printable(id)}   ${paintSeverity(severity, shell.paint)}   ${stateText(alert)}`, ...lines].join("\n"),
+  );
+  return exit.done;
+});
+
+export const history = withAlerts(async (api, call, shell) => {
+  const query = new URLSearchParams({ pattern: call.args["alert"] ?? "*", limit: String(call.integer("limit") ?? 100) });
+  const answer = await api.call<AlertHistory>("GET", `${apiPaths.alerts.history}?${query.toString()}&${consistencyOf(call)}`);
+  const columns: readonly Column<EpisodeShown>[] = [
+    { title: "SINCE", cell: ({ since }) => momentText(since) },
+    { title: "LASTED", cell: lasted },
+    { title: "ALERT", cell: ({ id }) => printable(id) },
+    { title: "SEVERITY", cell: ({ severity }) => paintSeverity(severity, shell.paint), spare: 1 },
+    { title: "ACKNOWLEDGED", cell: ({ acknowledged }) => acknowledged?.by ?? "-", wide: true },
+    { title: "WHAT", cell: ({ summary }) => printable(summary), long: "cut" },
+  ];
+  printResult(call, shell, answer, table(columns, answer.episodes, call, shell, "no such alert has fired within a week"));
+  if (answer.episodes.length === 0) await noteNearRule(api, asPattern(call.args["alert"] ?? "*"), shell);
+  return exit.done;
+});
+
+type Matched = Written & { readonly answer: { readonly alerts: readonly string[]; readonly until?: number } };
+
+export const ack = withAlerts(async (api, call, shell) => {
+  const options = { body: { note: call.text("reason") ?? "" }, idempotencyKey: randomUUID() };
+  const { answer, index } = await api
+    .call<Matched>("POST", apiPaths.alerts.acknowledge(patternOf(call)), options)
+    .catch(hinted(() => nearRule(api, patternOf(call))));
+  printResult(call, shell, { ...answer, index }, `acknowledged ${printable(someOf(answer.alerts, 5))}`);
+  return exit.done;
+});
+
+export const silence = withAlerts(async (api, call, shell) => {
+  const forMs = spanOf("for", call.text("for") ?? "1h", 30 * 86_400_000);
+  const [pattern, body] = [patternOf(call), { forMs, because: call.text("reason") ?? "" }];
+  const { answer, index } = await api.call<Matched>("PUT", apiPaths.alerts.silence(pattern), {
+    body,
+    idempotencyKey: randomUUID(),
+  });
+  const words = `${pattern} is silenced until ${momentText(answer.until ?? 0)} UTC; it matches ${counted(answer.alerts.length, "alert")} now`;
+  printResult(call, shell, { pattern, ...answer, index }, words);
+  if (answer.alerts.length === 0) await noteNearRule(api, pattern, shell);
+  return exit.done;
+});
+
+export const unsilence = withAlerts(async (api, call, shell) => {
+  const pattern = patternOf(call);
+  const { index } = await api.call<Written>("DELETE", apiPaths.alerts.unsilence(pattern), { idempotencyKey: randomUUID() });
+  printResult(call, shell, { pattern, index }, `the silence of ${pattern} has ended`);
+  return exit.done;
+});
+
+export const silences = withAlerts(async (api, call, shell) => {
+  const answer = await api.call<SilenceList>("GET", `${apiPaths.alerts.silences}?${consistencyOf(call)}`);
+  const columns: readonly Column<SilenceShown>[] = [
+    { title: "ALERTS", cell: ({ pattern }) => pattern },
+    { title: "UNTIL", cell: ({ until }) => momentText(until) },
+    { title: "BY", cell: ({ by }) => by },
+    { title: "BECAUSE", cell: ({ because }) => printable(because), long: "wrap" },
+  ];
+  printResult(call, shell, answer, table(columns, answer.silences, call, shell, "nothing is silenced"));
+  return exit.done;
+});
+
+function patternOf(call: Invocation): string {
+  const pattern = asPattern(call.arg("alert"));
+  if (/^[a-z0-9*-]{1,40}:[!-~]{1,256}$/.test(pattern)) return pattern;
+  throw usage(
+    `"${printable(call.arg("alert").slice(0, 60))}" names no alerts`,
+    "write RULE or RULE:SUBJECT, such as disk:box7; see: aether alert list",
+  );
+}
+
+/** The one alert that is meant. Resolved ones count only when none fires. */
+async function named(api: Api, call: Invocation): Promise<string> {
+  const pattern = patternOf(call);
+  if (!pattern.includes("*")) return pattern;
+  const { alerts } = await api.call<AlertList>("GET", `${apiPaths.alerts.list}?${consistencyOf(call)}`);
+  const firing = alerts.filter(({ id }) => matches(pattern, id));
+  const past = `${apiPaths.alerts.history}?${new URLSearchParams({ pattern }).toString()}&${consistencyOf(call)}`;
+  const found = firing.length > 0 ? firing : (await api.call<AlertHistory>("GET", past)).episodes;
+  const ids = [...new Set(found.map(({ id }) => id))];
+  const [first] = ids;
+  if (first === undefined)
+    throw new Failure(exit.notFound, `no alert matches ${pattern}, now or within a week`, "see: aether alert list");
+  if (ids.length > 1)
+    throw usage(`several alerts match: ${printable(someOf(ids, 10))}`, `name one, as in: aether alert show ${printable(first)}`);
+  return first;
+}
+
+async function noteNearRule(api: Api, pattern: string, shell: Shell): Promise<void> {
+  const hint = await nearRule(api, pattern);
+  if (hint !== undefined) shell.err(`note: there is no such rule; ${hint}\n`);
+}

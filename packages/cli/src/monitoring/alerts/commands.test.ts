@@ -1,0 +1,118 @@
+/** Typed lines against the product's routes and rules, without a server. */
+import { AlertBench, minutes } from "@aether/core/internal/monitoring/alert-evaluation/testing/alert-bench";
+import { allRoutes } from "@aether/core/internal/api/routes";
+import type { Command, Rejection } from "@aether/core/internal/kernel/command";
+import {
+  NotificationDelivered,
+  NotificationOrdered,
+  ReceiverTested,
+  ReceiverTestRequested,
+} from "@aether/core/internal/monitoring/receiver/events";
+import { SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
+import { spec } from "@aether/core/internal/monitoring/receiver/testing/samples";
+import { beforeEach, expect, it } from "vitest";
+import { commands, groups } from "../../commands.ts";
+import type { Api } from "../../base/context/api.ts";
+import { shareOf } from "../../cluster/settings/thresholds-set.ts";
+import { Failure, refused } from "../../base/terminal/failure.ts";
+import { parseCommandLine } from "../../base/terminal/parse.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import type { withAlerts } from "./with-alerts.ts";
+
+let bench: AlertBench;
+beforeEach(() => {
+  bench = new AlertBench();
+  bench.join(["box1", "box2"]);
+  bench.do(SetReceiver.of("ops", { spec }));
+});
+
+interface Served {
+  readonly method: string;
+  readonly path: string;
+  readonly read?: (world: unknown, request: object) => object;
+  readonly command?: (world: unknown, request: object) => Command;
+}
+
+async function call(method: string, target: string, { body }: { body?: unknown } = {}): Promise<object> {
+  const { pathname, searchParams } = new URL(target, "http://member");
+  for (const route of allRoutes as unknown as readonly Served[]) {
+    const found = new RegExp(`^${route.path.replace(/\{(\w+)\}/g, "(?<$1>[^/]+)")}$`).exec(pathname);
+    if (route.method !== method || found === null) continue;
+    const params = Object.fromEntries(Object.entries(found.groups ?? {}).map(([key, text]) => [key, decodeURIComponent(text)]));
+    const payload: unknown = JSON.parse(JSON.stringify(body ?? {}));
+    const request = { index: bench.world.index, params, query: Object.fromEntries(searchParams), payload };
+    const answer = route.read?.(bench.world, request) ?? bench.try(route.command!(bench.world, request));
+    if ("rejected" in answer) throw refused(answer as Rejection);
+    return { index: bench.world.index, ...answer };
+  }
+  throw new Error(`no route for ${method} ${target}`);
+}
+
+/** All that it prints. No word has a space. */
+async function typed(line: string): Promise<string> {
+  let said = "";
+  const say = (text: string): void => void (said += text);
+  const shell = { out: say, err: say, paint: (_colour: string, text: string) => text, columns: 200 } as unknown as Shell;
+  const parsed = parseCommandLine(line.split(" "), commands, groups);
+  if (parsed.kind !== "run") throw new Error(`${line} runs nothing`);
+  try {
+    const { run } = await parsed.call.command.load();
+    await (run as ReturnType<typeof withAlerts>).use({ call } as unknown as Api, parsed.call, shell);
+    return said;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    return `${said}exit ${error.code}: ${error.message}; ${error.hint}`;
+  }
+}
+
+it("a rule refuses a bare share of a percent measure", async () => {
+  expect(await typed("alerts rule set full --above swap --warning 0.8")).toMatch(/^exit 2: .*write 80% or 0.8%/);
+  expect(await typed("alerts rule set full --above swap --warning 0.8% --critical 80% --band 0")).toContain("0.8% or 80%");
+  expect(await typed("alerts rule set full --critical 0.57")).toContain("write 57% or 0.57%");
+  expect(await typed("alerts rule set disk --band 0.02")).toContain("write 2% or 0.02%");
+  expect(await typed("alerts rule set disk --warning 0.8")).toContain("aether alert threshold set");
+  expect(await typed("alerts rule set busy --above loadPerCpu --warning 0.8")).toContain("reaches 0.8");
+  expect(await typed("alerts rule set busy --warning 80%")).toMatch(/^exit 2: .*not in percent/);
+});
+
+it("a threshold takes percent", () => {
+  expect(["80%", "57.7%", "0.8%", "0.8", "%", "8%%"].map(shareOf)).toEqual([0.8, 0.577, 0.008, 0.8, NaN, NaN]);
+});
+
+it("a receiver is ready only after something has arrived, and fails from a failed test until then", async () => {
+  const tested = (fault: string) => bench.apply(ReceiverTestRequested.of("ops", {}), ReceiverTested.of("ops", { fault }));
+  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +untested/);
+  tested("it answers with status 404");
+  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +failing[^]*last test failed: it answers with status 404/);
+  tested("");
+  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +ready/);
+  tested("it answers with status 404");
+  const message = { cluster: { name: "home", id: "c" }, at: bench.now, groups: [] };
+  bench.apply(NotificationOrdered.of("ops", { message }), NotificationDelivered.of("ops", { fault: "" }));
+  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +ready/);
+});
+
+it("show takes a rule", async () => {
+  expect(await typed("alerts show node-lost")).toMatch(/^exit 3: no alert matches node-lost:\*/);
+  bench.lose("box1", "box2");
+  bench.wait(minutes(1));
+  expect(await typed("alerts show node-lost")).toMatch(/^exit 2: .*node-lost:box1, node-lost:box2/);
+  bench.bringBack("box1");
+  bench.wait(minutes(1));
+  expect(await typed("alerts show node-lost")).toMatch(/^node-lost:box2 +warning +firing/);
+  expect(await typed("alerts show *:box1")).toMatch(/^node-lost:box1 +warning +resolved/);
+});
+
+it.each([
+  ["alerts show node-lots", "node-lost"],
+  ["alerts show node-lots:box1", "node-lost"],
+  ["alerts ack node-lots", "node-lost"],
+  ["alerts silence node-lots", "node-lost"],
+  ["alerts history node-lots", "node-lost"],
+  ["alerts rule remove node-lots", "node-lost"],
+  ["alerts test osp", "ops"],
+  ["alerts receiver pause osp", "ops"],
+  ["alerts receiver set osp --group 1m", "ops"],
+])("%s suggests %s", async (line, name) => {
+  expect(await typed(line)).toContain(`did you mean ${name}?`);
+});

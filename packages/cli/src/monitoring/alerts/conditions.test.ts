@@ -1,0 +1,317 @@
+/** The built-in rules, from their evidence to an alert whose command can be typed, and back. */
+import { AgentReported } from "@aether/core/internal/cluster/agent/events";
+import { AlertBench, minutes } from "@aether/core/internal/monitoring/alert-evaluation/testing/alert-bench";
+import { faultsOfMember } from "@aether/core/internal/monitoring/alert-rule/member-faults";
+import { showFiring } from "@aether/core/internal/monitoring/alert/show";
+import { allRoutes } from "@aether/core/internal/api/routes";
+import { AuctionFailed } from "@aether/core/internal/workloads/auction/events";
+import { samples as auctionSamples } from "@aether/core/internal/workloads/auction/testing/samples";
+import { samples as backupJobSamples } from "@aether/core/internal/cluster/backup-job/testing/samples";
+import { CertificateIssued } from "@aether/core/internal/delivery/certificate/events";
+import { samples as certificateSamples } from "@aether/core/internal/delivery/certificate/testing/samples";
+import { LogTimeAhead } from "@aether/core/internal/cluster/cluster/events";
+import { DeploymentAdvanced } from "@aether/core/internal/delivery/deployment/events";
+import { samples as deploymentSamples } from "@aether/core/internal/delivery/deployment/testing/samples";
+import type { State, Trigger } from "@aether/core/internal/delivery/deployment/transitions";
+import { FenceRequested } from "@aether/core/internal/fencing/fence/events";
+import { samples as fenceSamples } from "@aether/core/internal/fencing/fence/testing/samples";
+import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
+import { samples as instanceConditionSamples } from "@aether/core/internal/cluster/cloud-instance-condition/testing/samples";
+import { samples as instanceSamples } from "@aether/core/internal/cluster/cloud-instance/testing/samples";
+import { pathPattern } from "@aether/core/internal/kernel/route";
+import { samples as machineSamples } from "@aether/core/internal/metal/machine/testing/samples";
+import { NodeLost, NodeReturned, NodeSuspected } from "@aether/core/internal/cluster/member/events";
+import { OperatorAdded, OperatorRevoked } from "@aether/core/internal/identity/operator/events";
+import { samples as placementSamples } from "@aether/core/internal/workloads/placement/testing/samples";
+import { samples as rebootSamples } from "@aether/core/internal/maintenance/reboot/testing/samples";
+import { samples as serviceSamples } from "@aether/core/internal/delivery/discovery/testing/samples";
+import { samples as upgradeSamples } from "@aether/core/internal/cluster/upgrade/testing/samples";
+import { samples as volumeJobSamples } from "@aether/core/internal/storage/job/testing/samples";
+import { samples as volumeSamples } from "@aether/core/internal/storage/volume/testing/samples";
+import { samples as workloadSamples } from "@aether/core/internal/workloads/workload/testing/samples";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { expect, it } from "vitest";
+import { WorkloadDeclared, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { samples as entranceSamples } from "@aether/core/internal/delivery/ingress/testing/samples";
+import { samples as routingSamples } from "@aether/core/internal/delivery/routing/testing/samples";
+import { commands, groups } from "../../commands.ts";
+import { parseCommandLine } from "../../base/terminal/parse.ts";
+
+const samples = [
+  auctionSamples,
+  backupJobSamples,
+  certificateSamples,
+  deploymentSamples,
+  fenceSamples,
+  instanceSamples,
+  instanceConditionSamples,
+  machineSamples,
+  placementSamples,
+  rebootSamples,
+  routingSamples,
+  entranceSamples,
+  serviceSamples,
+  upgradeSamples,
+  volumeSamples,
+  volumeJobSamples,
+  workloadSamples,
+].flat();
+const sample = (type: string, changes: object = {}): DomainEvent => ({
+  ...samples.find((event) => event.type === type)!,
+  ...changes,
+});
+
+const [fresh, day] = [new AlertBench(), 86_400_000];
+const [{ now }, { index }] = [fresh, fresh.world];
+const issued = (daysLeft: number) =>
+  sample(CertificateIssued.type, { notBefore: now - (90 - daysLeft) * day, notAfter: now + daysLeft * day });
+const advanced = (trigger: Trigger, state: State = "preparing") =>
+  DeploymentAdvanced.of("web.2", { trigger, state, step: 1, reason: "" });
+const begun = (generation: number) => GenerationBegun.of("current", { generation, clusterId: "ab".repeat(16) });
+const backupJob = (bits: string, state: string, kind = "backup") => [
+  sample("VolumeJobRequested", { id: `db.0.data.${bits}`, task: { kind }, dueAt: 1 }),
+  sample("VolumeJobEnded", { id: `db.0.data.${bits}`, state }),
+];
+
+const warned = (...names: readonly string[]) =>
+  AgentReported.of("a1", {
+    stamp: { epoch: { generation: 1, index }, boot: "first", sequence: 1 },
+    state: {
+      version: "0.6.0",
+      level: 6,
+      running: 0,
+      strays: [],
+      refused: [],
+      obeys: null,
+      warnings: names.map((name) => ({ name, why: "" })),
+    },
+  });
+
+const stories: readonly (readonly [
+  alert: string,
+  command: string,
+  wrong: readonly DomainEvent[],
+  well: DomainEvent | readonly DomainEvent[],
+])[] = [
+  ["node-cloned:a1 critical", "aether node revoke a1", [warned("name-shared")], warned()],
+  ["agent-warning:a1 warning", "aether node logs a1", [warned("task-stuck")], warned()],
+  ["backup-failing:prod critical", "aether backup trigger", [sample("BackupFailed")], sample("BackupRecorded")],
+  ["backup-not-pushed:prod warning", "aether backup push", [sample("BackupPushFailed")], sample("BackupPushed")],
+  [
+    "artifact-not-at-remote:prod warning",
+    "aether artifact list",
+    [sample("BackupArtifactsChecked")],
+    sample("BackupArtifactsChecked", { why: "" }),
+  ],
+  [
+    "drill-failed:prod warning",
+    "aether backup drill",
+    [sample("BackupDrillRecorded", { sound: false })],
+    sample("BackupDrillRecorded"),
+  ],
+  [
+    "certificate-ending:shop.example.com warning",
+    "aether tls renew shop.example.com",
+    [sample("HostCertificateWanted"), issued(20)],
+    issued(25),
+  ],
+  [
+    "certificate-ending:shop.example.com critical",
+    "aether tls renew shop.example.com",
+    [sample("HostCertificateWanted"), issued(5)],
+    issued(89),
+  ],
+  [
+    "deployment-waits:web.2 warning",
+    "aether deploy promote web.2",
+    [sample("DeploymentRequested"), advanced("started"), sample("DeploymentAdvanced")],
+    advanced("promoted"),
+  ],
+  [
+    "fence-unproven:box7 critical",
+    "aether fence confirm box7 --reason TEXT",
+    [
+      sample(FenceRequested.type, { cause: "operator" }),
+      sample("FenceLevelStarted"),
+      sample("FenceLevelFailed"),
+      sample("FenceUnproven"),
+    ],
+    sample("FenceProven"),
+  ],
+  [
+    "agents-unreported:current critical",
+    "aether agent abandon",
+    [begun(1), begun(2)],
+    GenerationSettled.of("current", { abandoned: 0 }),
+  ],
+  [
+    "access-ending:bot warning",
+    "aether operator revoke bot",
+    [OperatorAdded.of("bot", { role: "viewer", issue: 1, until: now + 20 * day, renews: false })],
+    OperatorRevoked.of("bot", { reason: "" }),
+  ],
+  [
+    "workload-unplaced:web critical",
+    "aether workload show web",
+    [sample("WorkloadDeclared"), sample(AuctionFailed.type, { id: "web" })],
+    sample("WorkloadStopped"),
+  ],
+  [
+    "job-overdue:web warning",
+    "aether workload show web",
+    [
+      WorkloadDeclared.of("web", {
+        spec: specOf({ type: "job", replicas: 0, schedule: { cron: "* * * * *", timeZone: "UTC" } }),
+      }),
+      WorkloadRunDue.of("web", { dueAt: now, next: now + minutes(1) }),
+    ],
+    sample("WorkloadStopped"),
+  ],
+  [
+    "member-down:n3 warning",
+    "aether cluster start",
+    [NodeSuspected.of("n3", {}), NodeLost.of("n3", {})],
+    NodeReturned.of("n3", {}),
+  ],
+  ["machine-held:m-000001 warning", "aether machine reinstall m-000001", [sample("MachineAdopted")], sample("MachineFailed")],
+  [
+    "reboot-failed:5f0c1e7a warning",
+    "aether reboot show",
+    [sample("RebootRequested"), sample("RebootStopped")],
+    sample("RebootRequested", { id: "00000002" }),
+  ],
+  [
+    "volume-waits:db.0.data critical",
+    "aether volume promote db.0.data",
+    [
+      sample("VolumeBound", { node: "gone" }),
+      sample("VolumeReplicaAssigned", { node: "a1", incarnation: index + 1 }),
+      sample("VolumeCopied"),
+    ],
+    sample("VolumePromotionOrdered"),
+  ],
+  [
+    "volume-backup-failing:db.0.data warning",
+    "aether volume jobs db.0.data",
+    [sample("VolumeBound"), ...backupJob("00000001", "failed")],
+    backupJob("00000002", "succeeded"),
+  ],
+  [
+    "volume-backup-failing:db.0.data warning",
+    "aether volume jobs db.0.data",
+    [sample("VolumeBound"), ...backupJob("00000001", "failed", "verify"), ...backupJob("00000002", "succeeded")],
+    backupJob("00000003", "succeeded", "verify"),
+  ],
+  [
+    "volume-backup-failing:db.0.data warning",
+    "aether volume jobs db.0.data",
+    [sample("VolumeBound"), ...backupJob("00000001", "failed", "snapshot"), ...backupJob("00000002", "succeeded")],
+    backupJob("00000003", "succeeded", "snapshot"),
+  ],
+  [
+    "cloud-machine-missing:n3 warning",
+    "aether node retry n3",
+    [sample("InstanceWanted", { id: "n3", attempt: 3 }), sample("InstanceRefused", { id: "n3", tag: "Auth" })],
+    [sample("InstanceRetried", { id: "n3" })],
+  ],
+  [
+    "cloud-failing:prod warning",
+    "aether cluster status",
+    [sample("InstanceConditionRaised")],
+    sample("InstanceConditionResolved"),
+  ],
+  ["routes-unserved:shop warning", "aether entrance open NODE", [sample("RoutingSet")], sample("EntranceOpened", { id: "a1" })],
+  [
+    "feed-failing:office warning",
+    "aether service feed list",
+    [sample("FeedSet"), sample("FeedObserved")],
+    sample("FeedObserved", { fault: "" }),
+  ],
+  [
+    "upgrade-stopped:prod warning",
+    "aether cluster status",
+    ["UpgradeStarted", "MemberUpgraded", "UpgradeStopped"].map((type) => sample(type)),
+    sample("UpgradeStarted"),
+  ],
+  [
+    "deployment-failed:web.2 critical",
+    "aether deploy status web.2",
+    [
+      sample("DeploymentRequested"),
+      advanced("started"),
+      advanced("candidate-failed", "rolling-back"),
+      advanced("stable-unhealthy", "failed"),
+    ],
+    sample("DeploymentRequested", { id: "web.3", release: { number: 3, spec: specOf() } }),
+  ],
+];
+
+function newBench(...off: readonly string[]): AlertBench {
+  const bench = new AlertBench();
+  bench.join(["a1"]);
+  for (const rule of off) bench.rule(rule, { enabled: false });
+  return bench;
+}
+
+/** Returns its command. */
+function expectOnly(bench: AlertBench, alert: string): string {
+  expect(bench.firing).toEqual([alert]);
+  const { next, action } = showFiring(bench.world)[0]!;
+  parseCommandLine(next.command.split(" ").slice(1), commands, groups);
+  expect(action !== null).toBe(/backup (trigger|push)|tls|deploy promote|fence|abandon|cluster start/.test(next.command));
+  expect(
+    action === null || allRoutes.some(({ method, path }) => method === action.method && pathPattern(path).test(action.path)),
+  ).toBe(true);
+  return next.command;
+}
+
+it.each(stories)("%s: %s", (alert, command, wrong, well) => {
+  const bench = newBench("quorum-margin", "machine-failed");
+  bench.apply(...wrong);
+  bench.wait(minutes(alert.startsWith("access") ? 62 : 16));
+  expect(expectOnly(bench, alert)).toBe(command);
+  bench.apply(...[well].flat());
+  bench.wait(10_000);
+  expect(bench.firing).toEqual([]);
+});
+
+it("log-time-ahead ends when the clock has caught up", () => {
+  const bench = newBench();
+  bench.apply(LogTimeAhead.of("home", { clock: now - minutes(5) }));
+  [bench.now, bench.stepped] = [now - minutes(5), -minutes(5)];
+  bench.wait(minutes(2));
+  expectOnly(bench, "log-time-ahead:home warning");
+  bench.wait(minutes(4));
+  expect(bench.firing).toEqual([]);
+});
+
+it.each([
+  ["disk-filling:a1 warning", "disk", 1.5],
+  ["disk-failing:a1 critical", "failingDisks", 1],
+  ["disk-worn:a1 warning", "wear", 2.5],
+] as const)("%s", (alert, measure, perMinute) => {
+  const bench = newBench();
+  for (let minute = 0; minute < 45; minute++) bench.wait(minutes(1), { a1: { [measure]: minute * perMinute } });
+  expectOnly(bench, alert);
+  bench.wait(minutes(2), { a1: { [measure]: 0 } });
+  expect(bench.firing).toEqual([]);
+});
+
+it.each([
+  ["clock-wrong", { clockOffMs: 3_000 }],
+  ["member-certificate-ending", { certificate: { until: now + day, fault: null } }],
+  ["member-unreached", { unreached: [{ node: "n3", address: "192.0.2.3:7400" }] }],
+  ["agent-port-closed", { agents: { fault: "the port is in use" } }],
+])("%s", (rule, facts) => {
+  const bench = newBench();
+  const says = (some: object): void => {
+    bench.pass();
+    bench.judge.takeReports(new Map([["n2", faultsOfMember({ node: "n2", ...some }, now)]]), bench.now);
+    bench.wait(minutes(2));
+  };
+  says(facts);
+  expectOnly(bench, `${rule}:n2 warning`);
+  says({});
+  expect(bench.firing).toEqual([]);
+});

@@ -1,0 +1,148 @@
+/** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
+import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/internal/monitoring/health/wording";
+import { downFinding } from "@aether/core/internal/cluster/member/conditions";
+import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
+import { isOutOfDate, outOfDateHint } from "../../base/context/https-api.ts";
+import { staleNote } from "../../base/context/stale-reads.ts";
+import { ownTenant } from "../../base/pki/person.ts";
+import { viewCluster, type ClusterView } from "../../base/members/members.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Paint } from "../../base/terminal/shell.ts";
+import { paintSeverity } from "./alerts.ts";
+
+/** Members take about this long to notice one that has just died. */
+const noticeMs = 5_000;
+
+export const run: Run = async (call, shell) => {
+  const context = await contextOf(call, shell);
+  const tenant = await ownTenant(context);
+  // Every member would refuse, which looks like a lost quorum.
+  if (tenant !== undefined)
+    throw new Failure(
+      exit.rejected,
+      `the people of tenant ${tenant} may not see the cluster's health`,
+      "see: aether workload list",
+    );
+  const connection = await connectContext(context);
+  const { view, told } = await look(connection, shell.home).finally(() => connection.close());
+  const facts = told ?? seenFromHere(view);
+  const verdict = withJudgement({ ...facts, reasons: [...facts.reasons, ...ownReasons(view)] });
+  const isStale = told !== null && !told.quorum.holds;
+  printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
+  if (isStale) shell.err(staleNote);
+  if ((view.featureLevel ?? alertsLevel) < alertsLevel)
+    shell.err(`note: only members are judged; alerts need feature level ${alertsLevel}\n`);
+  if (verdict.status === "down") return exit.notReady;
+  return verdict.status === "healthy" || (verdict.status === "warning" && call.text("fail-on") === "critical")
+    ? exit.done
+    : exit.failed;
+};
+
+async function look(
+  connection: Connection,
+  home: string,
+): Promise<{ readonly view: ClusterView; readonly told: Verdict | null }> {
+  for (const until = performance.now() + noticeMs; ; await sleep(250)) {
+    const view = await viewCluster(connection, home);
+    const told = await askVerdict(connection, view);
+    if (told === null || performance.now() > until || agrees(told, view)) return { view, told };
+  }
+}
+
+function agrees({ quorum, leader }: Verdict, view: ClusterView): boolean {
+  const isBack = view.members.every(({ answers, contact }) => !answers || (contact !== "suspected" && contact !== "lost"));
+  if (quorum.answering !== view.quorum.answering) return false;
+  return view.quorum.answering < view.quorum.needed ? !quorum.holds : leader !== null && leader === view.leader && isBack;
+}
+
+/** Of the leader, else of the member that has applied most. */
+async function askVerdict(connection: Connection, { members, leader }: ClusterView): Promise<Verdict | null> {
+  const ranked = members
+    .filter(({ answers }) => answers)
+    .toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader) || (b.applied ?? 0) - (a.applied ?? 0));
+  for (const { address } of ranked) {
+    try {
+      return await connection.member(address ?? "").call<Verdict>("GET", apiPaths.verdict.get, { timeoutMs: 2_000 });
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+    }
+  }
+  return null;
+}
+
+function seenFromHere({ name, index, leader, quorum, members, otherCluster }: ClusterView): Omit<Verdict, "status" | "headline"> {
+  const down = members.filter(({ reach, address }) => reach === "nowhere" && address !== null);
+  const other = {
+    summary: "another cluster answers there, as after a recovery",
+    next: { when: "with a new access file from an operator", command: "aether context import FILE" },
+  };
+  const nobody = {
+    summary: "no member answers from here",
+    next: { when: "if the network is not at fault", command: "aether cluster start" },
+    needsPerson: true,
+  };
+  const reasons = members.some(({ answers }) => answers)
+    ? [
+        ...(quorum.holds ? [] : [noQuorumReason(quorum)]),
+        ...down.map((member) => {
+          const provider = member.machine?.provider ?? (member.host === undefined ? "local" : "hosts");
+          return reasonOf("member-down", "warning", downFinding(member.name, provider as "local", quorum.holds), {
+            noun: "node",
+            id: member.name,
+          });
+        }),
+      ]
+    : [reasonOf("no-quorum", "critical", otherCluster === true ? other : nobody)];
+  return { index, cluster: name, member: null, leader, quorum, reasons, alerts: { critical: 0, warning: 0, silenced: 0 } };
+}
+
+/** What only somebody who asks all members can see. */
+function ownReasons({ digests, members }: ClusterView): readonly Reason[] {
+  const invalid = members.filter(({ silence }) => isOutOfDate(silence ?? "")).map(({ name }) => name);
+  const next = { when: "to see more", command: "aether cluster status" };
+  return [
+    ...(digests.equal === false
+      ? [
+          reasonOf("states-differ", "critical", {
+            summary: `the members' states differ at index ${digests.index}`,
+            next,
+            needsPerson: true,
+          }),
+        ]
+      : []),
+    ...(invalid.length === 0
+      ? []
+      : [
+          reasonOf("certificate-invalid", "critical", {
+            summary: `a certificate is not valid now at ${invalid.join(", ")}: ${outOfDateHint}`,
+            next,
+          }),
+        ]),
+  ];
+}
+
+function render({ cluster, status, headline, reasons }: Verdict, paint: Paint): string {
+  const words = {
+    healthy: paint("green", "is healthy"),
+    warning: paint("yellow", "needs attention"),
+    critical: paint("red", "is in trouble"),
+    down: paint("red", "is DOWN"),
+  };
+  const lines = reasons.flatMap(({ severity, summary, next, needsPerson, acknowledged }) => {
+    const marks = [needsPerson ? "waits for a person" : [], acknowledged ? "acknowledged" : []].flat();
+    return [
+      `${paintSeverity(severity, paint)}: ${printable(summary)}${marks.length === 0 ? "" : ` [${marks.join(", ")}]`}`,
+      `  ${printable(next.when)}: ${paint("bold", printable(next.command))}`,
+    ];
+  });
+  return [`cluster ${cluster} ${words[status]}: ${printable(headline)}`, ...(lines.length === 0 ? [] : ["", ...lines])].join(
+    "\n",
+  );
+}

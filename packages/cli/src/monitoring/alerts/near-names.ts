@@ -1,0 +1,34 @@
+/** "Did you mean" for the names of rules and receivers. */
+import { ruleOf } from "@aether/core/internal/monitoring/alert/names";
+import type { RuleList } from "@aether/core/internal/monitoring/alert-rule/routes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ReceiverList } from "@aether/core/internal/monitoring/receiver/routes";
+import type { Api } from "../../base/context/api.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { suggest } from "../../base/terminal/suggest.ts";
+
+/** Undefined when the name is there, or nothing is near it. */
+export function didYouMean(name: string, known: readonly { readonly name: string }[]): string | undefined {
+  const near = suggest(
+    name,
+    known.map((one) => one.name),
+  );
+  return near === undefined || near === name ? undefined : `did you mean ${near}?`;
+}
+
+export async function nearRule(api: Api, pattern: string): Promise<string | undefined> {
+  const rule = ruleOf(pattern);
+  if (rule.includes("*")) return undefined;
+  return didYouMean(rule, (await api.call<RuleList>("GET", `${apiPaths.alertRules.list}?consistency=stale`)).rules);
+}
+
+export const nearReceiver = async (api: Api, name: string): Promise<string | undefined> =>
+  didYouMean(name, (await api.call<ReceiverList>("GET", `${apiPaths.receivers.list}?consistency=stale`)).receivers);
+
+/** For `catch`: gives a "not found" the better hint, if there is one. */
+export const hinted =
+  (hint: () => Promise<string | undefined>) =>
+  async (error: unknown): Promise<never> => {
+    if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
+    throw new Failure(error.code, error.message, (await hint()) ?? error.hint, error.reason);
+  };

@@ -1,0 +1,13 @@
+import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
+import type { Api } from "../../base/context/api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+type Use = (api: Api, call: Invocation, shell: Shell) => Promise<number>;
+
+/** `use` stays at hand, so that a test can run the command without a connection. */
+export function withAlerts(use: Use): Run & { readonly use: Use } {
+  const run: Run = (call, shell) => withFeature("alerts", call, shell, ({ api }) => use(api, call, shell), alertsLevel);
+  return Object.assign(run, { use });
+}

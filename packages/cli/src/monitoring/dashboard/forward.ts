@@ -1,0 +1,69 @@
+/** Carries each connection of a browser from loopback to any member that answers. The member checks everything that comes through. */
+import { once } from "node:events";
+import { createServer, type AddressInfo, type Socket } from "node:net";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { reasons, reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { openHop } from "@aether/node/internal/cluster/client/open-hop";
+import { tunnelStream } from "@aether/node/internal/cluster/client/tunnel-stream";
+import { refuseUpgrade } from "@aether/node/internal/base/http/problem";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
+import type { WebSocket } from "ws";
+import type { Context } from "../../base/context/contexts.ts";
+import { readCredentials } from "../../base/context/credentials.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+const connectionsMax = 64;
+/** Longer than a stream's heartbeats and pings are apart. */
+const idleMs = 60_000;
+
+/** Listens until the process ends, and resolves with its origin. */
+export async function forward(context: Context, port: number, shell: Shell): Promise<string> {
+  const dial = dialler(context);
+  let told = "";
+  const carry = async (browser: Socket): Promise<void> => {
+    browser.on("error", () => browser.destroy()).setTimeout(idleMs, () => browser.destroy());
+    const ws = await dial().catch((error: Error) => reject("not_ready", error.message));
+    const note = "rejected" in ws ? `note: ${printable(ws.message)}\n` : "";
+    if (note !== told) shell.err((told = note));
+    if ("rejected" in ws) return refuseUpgrade(browser.resume(), ws);
+    if (browser.destroyed) return ws.terminate();
+    const member = tunnelStream(ws);
+    browser
+      .once("close", () => member.destroy())
+      .pipe(member)
+      .pipe(browser);
+    member.once("close", () => browser.end());
+  };
+  const server = createServer({ noDelay: true }, (browser) => void carry(browser));
+  server.maxConnections = connectionsMax;
+  await once(server.listen(port, "127.0.0.1"), "listening").catch((error: NodeJS.ErrnoException) => {
+    throw new Failure(exit.failed, `cannot listen on 127.0.0.1:${port}: ${error.code}`, "choose another --port");
+  });
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/**
+ * Members take turns, so a page that connects again leaves one that is cut off. One that has failed is tried last for a while.
+ * The certificate is read each time: another command may have renewed it.
+ */
+function dialler(context: Context): () => Promise<WebSocket | Rejection> {
+  const failedAt = new Map<string, number>();
+  const hasFailed = (endpoint: string): number => Number(performance.now() - (failedAt.get(endpoint) ?? -Infinity) < idleMs);
+  let turn = 0;
+  return async () => {
+    const credentials = await readCredentials(context);
+    const tls = clientTls(credentials, { clusterId: credentials.clusterId });
+    const first = turn++ % context.endpoints.length;
+    const order = [...context.endpoints.slice(first), ...context.endpoints.slice(0, first)].toSorted(
+      (a, b) => hasFailed(a) - hasFailed(b),
+    );
+    for (const endpoint of order) {
+      const hop = await openHop(endpoint, apiPaths.dashboard.tunnel, tls);
+      if (!("rejected" in hop) || reasons[hop.reason].exit !== exit.notReady) return hop;
+      failedAt.set(endpoint, performance.now());
+    }
+    return reject("not_ready", "no member of the cluster answers", "aether cluster status");
+  };
+}

@@ -1,0 +1,87 @@
+/** `aether dashboard`. */
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { dashboardOriginOf, linkMs, linkOf, ttlMsMax } from "@aether/core/internal/identity/dashboard-login/protocol";
+import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
+import { personRoles } from "@aether/core/internal/identity/operator/person";
+import type { Connection } from "../../base/context/connection.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import { hasBrowser, openBrowser } from "../../identity/login/browser-flow.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { spanOf } from "../../base/terminal/span.ts";
+
+const endMs = 5_000;
+
+export const run: Run = async (call, shell) => {
+  const [body, port] = [requestOf(call), call.integer("port")];
+  if (port !== undefined && (port < 1 || port > 65_535))
+    throw usage(`--port ${port} is not from 1 to 65535`, "for example --port 8400");
+  const mustForward = call.switched("forward") || port !== undefined;
+  if (mustForward && body.direct === true) throw usage("--direct does not go with --forward or --port", "choose one way");
+  const ask = async ({ api, context }: Connection) => ({
+    context,
+    link: await api
+      .call<LinkAnswer>("POST", apiPaths.dashboard.link, { body, idempotencyKey: randomUUID() })
+      .catch(explainQuorum),
+  });
+  const { context, link } = await withFeature("dashboards", call, shell, ask, 5);
+  // A member's loopback is this computer's only if it is reached at the address that it names.
+  const isHere =
+    link.origin?.startsWith("http:") === true && context.endpoints.some((one) => dashboardOriginOf(one) === link.origin);
+  if (body.direct === true || (isHere && !mustForward)) {
+    if (link.origin === null)
+      throw new Failure(exit.failed, printable(link.fault ?? "the member does not listen for browsers"), "leave out --direct");
+    show(call, shell, link, link.origin);
+    if (link.origin.startsWith("https:")) shell.err(`note: the browser warns unless it trusts the cluster's CA, ${context.ca}\n`);
+    return exit.done;
+  }
+  if (link.fault !== null) shell.err(`note: ${printable(link.fault)}\n`);
+  const { forward } = await import("./forward.ts");
+  show(call, shell, link, await forward(context, port ?? 0, shell));
+  const ended = Promise.race(["SIGINT", "SIGTERM", "SIGHUP"].map((signal) => once(process, signal)));
+  shell.err("forwarding to the cluster until Ctrl-C, which ends the session\n");
+  await ended;
+  await endSession(call, shell, link.id);
+  return process.exit(exit.interrupted);
+};
+
+/** The page goes on sending its token to the command's port, which anybody on this computer can take next. */
+async function endSession(call: Invocation, shell: Shell, id: string): Promise<void> {
+  const revoke = ({ api }: Connection) => api.call("DELETE", apiPaths.dashboard.revoke(id), { idempotencyKey: randomUUID() });
+  const isEnded = withFeature("dashboards", call, shell, revoke, 5).then(
+    () => true,
+    (error: unknown) => error instanceof Failure && error.reason === "not_found",
+  );
+  if (!(await Promise.race([isEnded, sleep(endMs, false)])))
+    shell.err(`note: the session goes on. Close its page, or have an operator run: aether dashboard session revoke ${id}\n`);
+}
+
+function explainQuorum(error: unknown): never {
+  if (!(error instanceof Failure) || error.reason !== "deadline") throw error;
+  const hint = "a page that is signed in goes on without one; to see what helps: aether health";
+  throw new Failure(error.code, "a new link needs a quorum, and the cluster has none now", hint, error.reason);
+}
+
+function requestOf(call: Invocation): LinkRequest {
+  const [role, ttl] = [personRoles.find((one) => one === call.text("role")), call.text("ttl")];
+  return {
+    direct: call.switched("direct"),
+    ...(role !== undefined && { role }),
+    ...(ttl !== undefined && { ttlMs: spanOf("ttl", ttl, ttlMsMax) }),
+  };
+}
+
+function show(call: Invocation, shell: Shell, { id, name, role, code, expires }: LinkAnswer, origin: string): void {
+  const url = linkOf(origin, code);
+  printResult(call, shell, { url, id, name, role, expires }, url);
+  if (call.output === "json" || call.switched("print")) return;
+  const what = hasBrowser(shell.env) ? "opening this link" : "open this link in a browser";
+  shell.err(`${what}: it signs in as ${role} ${printable(name)}, once, within ${linkMs / 60_000} minutes\n`);
+  openBrowser(url, shell.env);
+}

@@ -1,0 +1,30 @@
+/** `aether dashboard session revoke`. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Connection } from "../../base/context/connection.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { readSessions } from "./sessions.ts";
+
+export const run: Run = async (call, shell) => {
+  const [given, all] = [call.args["session"]?.trim().toLowerCase(), call.switched("all")];
+  // A pasted link is neither sent nor printed.
+  const id = /(?:^|#code=)([0-9a-f]{12})(?:\.|$)/.exec(given ?? "")?.[1];
+  if (all ? given !== undefined : id === undefined)
+    throw usage("give the id of one session, or --all", "aether dashboard session list shows the ids");
+  const revoke = async ({ api }: Connection): Promise<readonly string[]> => {
+    const ids = id === undefined ? (await readSessions(api)).sessions.map((session) => session.id) : [id];
+    for (const one of ids) {
+      await api.call("DELETE", apiPaths.dashboard.revoke(one), { idempotencyKey: randomUUID() }).catch((error: unknown) => {
+        if (!(all && error instanceof Failure && error.reason === "not_found")) throw error;
+      });
+    }
+    return ids;
+  };
+  const revoked = await withFeature("dashboards", call, shell, revoke, 5);
+  printResult(call, shell, { revoked }, `revoked ${id === undefined ? counted(revoked.length, "session") : `session ${id}`}`);
+  return exit.done;
+};

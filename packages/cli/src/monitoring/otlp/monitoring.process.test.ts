@@ -1,0 +1,148 @@
+/** docs/monitoring.md, with a real Prometheus, and the message classes of OpenTelemetry's own protocol package. */
+import { spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { gunzipSync } from "node:zlib";
+import { freePort } from "@aether/node/internal/testing/cluster-harness";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { StatusView } from "../../cluster/cluster/status.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { expectExit } from "../../testing/expect-exit.ts";
+import { Operator } from "../../testing/operator.ts";
+
+const at = (path: string): string => join(import.meta.dirname, "../../../../..", path);
+const page = readFileSync(at("docs/monitoring.md"), "utf8");
+const hasPrometheus = spawnSync("promtool", ["--version"]).status === 0;
+const python = process.env["AETHER_TEST_OTLP_PYTHON"];
+
+const operator = new Operator(
+  "watched",
+  '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n',
+);
+const aether = async (...words: string[]) => expectExit(await operator.run(...words), exit.done);
+function written(name: string, text: string): string {
+  writeFileSync(join(operator.folder, name), text);
+  return join(operator.folder, name);
+}
+
+beforeAll(async () => {
+  expectExit(await operator.bootstrap(), exit.done);
+  await aether("run", written("idle.toml", 'command = "exec sleep 600"\nmemory = "16MiB"\ncpu = 0.1'));
+  await aether("run", written("huge.toml", 'command = "true"\ncpu = 999'), "--detach");
+});
+afterAll(() => operator.dispose());
+
+describe.skipIf(!hasPrometheus)("Prometheus", () => {
+  let [address, access, listens] = ["", "", ""];
+  let prometheus: ChildProcess | undefined;
+  afterAll(() => void prometheus?.kill("SIGKILL"));
+  async function valuesOf(query: string): Promise<readonly number[]> {
+    const answer = await fetch(`http://${listens}/api/v1/query`, { method: "POST", body: new URLSearchParams({ query }) });
+    const { data, error } = (await answer.json()) as { data: { result: { value: [number, string] }[] }; error?: string };
+    if (error !== undefined) throw new Error(`${query}: ${error}`);
+    return data.result.map(({ value }) => Number(value[1]));
+  }
+
+  it("scrapes a member with the page's configuration, and sees what runs", async () => {
+    address = (await operator.json<StatusView>("cluster", "status")).members[0]!.address!;
+    access = join(operator.folder, "access.pem");
+    await aether("operator", "add", "prometheus", "--role", "viewer", "--file", access);
+    const configuration = /```yaml\n(.*?)```/s
+      .exec(page)![1]!
+      .replaceAll("/etc/prometheus/aether/access.pem", access)
+      .replace("/etc/prometheus/aether/rules.yml", at("docs/monitoring/rules.yml"))
+      .replace(/targets: .*/, `targets: ["${address}"]`);
+    const file = written("prometheus.yml", `global: { scrape_interval: 1s }\n${configuration}`);
+    listens = `127.0.0.1:${await freePort()}`;
+    const flags = [`--config.file=${file}`, `--storage.tsdb.path=${operator.folder}/tsdb`, `--web.listen-address=${listens}`];
+    prometheus = spawn("prometheus", flags, { stdio: "ignore" });
+    await expect.poll(() => valuesOf("aether_workloads_unplaced"), { interval: 500 }).toEqual([1]);
+    expect(await valuesOf('aether_instances{state="running"}')).toEqual([1]);
+    expect(await valuesOf('aether_workloads{type="service"}')).toEqual([2]);
+    expect((await valuesOf("aether_auction_bidding_duration_seconds_count"))[0]).toBeGreaterThan(0);
+  });
+
+  it("finds no fault with the names, and the page has each", () => {
+    const text = spawnSync("curl", ["-sS", "--cacert", access, "--cert", access, `https://${address}/metrics`], {
+      encoding: "utf8",
+    }).stdout;
+    expect(spawnSync("promtool", ["check", "metrics"], { input: text, encoding: "utf8" })).toMatchObject({
+      stderr: "",
+      status: 0,
+    });
+    const names = Array.from(text.matchAll(/^# TYPE (\S+) /gm), ([, name]) => name);
+    expect(names.length).toBeGreaterThan(30);
+    expect(names.filter((name) => !page.includes(`\`${name}`))).toEqual([]);
+  });
+
+  it("answers the query of every panel, and has every metric that a panel or a rule names", async () => {
+    const [board, rules] = ["grafana.json", "rules.yml"].map((name) => readFileSync(at(`docs/monitoring/${name}`), "utf8"));
+    for (const { targets } of (JSON.parse(board!) as { panels: { targets: { expr: string }[] }[] }).panels)
+      for (const { expr } of targets) await valuesOf(expr.replaceAll("$job", "aether").replaceAll("$__rate_interval", "1m"));
+    // These need a second member, a backup or a deployment.
+    const later = /peer_lag|backup_|traffic_ratio/;
+    for (const name of new Set(`${board}${rules}`.match(/\b(?:aether|process)_\w+/g)))
+      if (later.test(name)) expect(page).toContain(`\`${name}`);
+      else await expect.poll(() => valuesOf(name), { message: name }).not.toEqual([]);
+  });
+
+  it("fires each shipped rule on its fault, and none without", () => {
+    const tested = spawnSync("promtool", ["test", "rules", at("fixtures/monitoring/rules-test.yml")], { encoding: "utf8" });
+    expect(tested.status, tested.stdout + tested.stderr).toBe(0);
+  });
+});
+
+describe("a collector", () => {
+  const got: { readonly path: string | undefined; readonly authorization: string | undefined; readonly body: string }[] = [];
+  let answer = { status: 200, text: "{}" };
+  const collector = createServer((request, response) => {
+    void buffer(request).then((body) => {
+      got.push({ path: request.url, authorization: request.headers.authorization, body: gunzipSync(body).toString() });
+      return response.writeHead(answer.status).end(answer.text);
+    });
+  });
+  afterAll(() => void collector.close());
+
+  it("gets metrics again and again, with its credentials", async () => {
+    await once(collector.listen(0, "127.0.0.1"), "listening");
+    const url = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
+    const typed = await operator.run("otlp", "set", url, "--header", "authorization=Bearer swordfish");
+    expect(typed).toMatchObject({ code: exit.usage, stderr: expect.not.stringContaining("swordfish") });
+    await aether("secret", "set", "alerts/otlp", `@${written("token", "Bearer swordfish\r\n")}`);
+    await aether("otlp", "set", url, "--every", "1s", "--header", "Authorization=${secrets:alerts/otlp}");
+    await expect.poll(() => got.length).toBeGreaterThan(2);
+    expect(got[0]).toMatchObject({ path: "/v1/metrics", authorization: "Bearer swordfish" });
+  });
+
+  it.skipIf(python === undefined)("reads them with OpenTelemetry's own definitions", () => {
+    const program = `
+import json, sys
+from google.protobuf.json_format import Parse
+from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
+all = {m.name: m for m in Parse(sys.stdin.read(), ExportMetricsServiceRequest()).resource_metrics[0].scope_metrics[0].metrics}
+bids, cpu = all["aether_auction_bidding_duration_seconds"].histogram.data_points[0], all["process_cpu_seconds"]
+print(json.dumps([{p.attributes[0].value.string_value: p.as_double for p in all["aether_instances"].gauge.data_points}["running"],
+  0 < bids.count == sum(bids.bucket_counts), len(bids.bucket_counts) - len(bids.explicit_bounds), cpu.sum.is_monotonic, cpu.unit]))`;
+    const { stdout, stderr } = spawnSync(python!, ["-c", program], { input: got[0]!.body, encoding: "utf8" });
+    expect(stdout, stderr).toBe('[1.0, true, 1, true, "s"]\n');
+  });
+
+  it.each([
+    [401, "Bearer swordfish is wrong", "it answers 401 Unauthorized\n"],
+    [200, '{"partialSuccess":{"rejectedDataPoints":"3"}}', "it has rejected 3 data points"],
+  ])("that answers %d %s is reported", async (status, text, told) => {
+    answer = { status, text };
+    expect(await operator.run("otlp", "check")).toMatchObject({ code: exit.failed, stderr: expect.stringContaining(told) });
+  });
+
+  it("keeps its secret until it is forgotten", async () => {
+    expectExit(await operator.run("secret", "remove", "alerts/otlp"), exit.rejected);
+    await aether("otlp", "remove");
+    await aether("secret", "remove", "alerts/otlp");
+    expectExit(await operator.run("otlp", "check"), exit.notFound);
+  });
+});

@@ -1,0 +1,122 @@
+/** Asks for jobs on volumes, follows them, and reads catalogs. */
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { snapshotNamePattern, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
+import type { Api, Written } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { activityText } from "./backup-text.ts";
+
+export interface Session {
+  readonly api: Api;
+  readonly call: Invocation;
+  readonly shell: Shell;
+}
+
+const paths = apiPaths.volumeBackups;
+
+export const withBackups =
+  (use: (session: Session) => Promise<void>): Run =>
+  (call, shell) =>
+    withFeature("backups of volumes", call, shell, ({ api }) => use({ api, call, shell }), 4).then(() => exit.done);
+
+export function checkedVolume(id: string): string {
+  if (volumeIdPattern.test(id)) return id;
+  throw usage(`${JSON.stringify(id.slice(0, 60))} is no id of a volume, such as db.0.data`, "see: aether volume list");
+}
+
+export function checkedSnapshot(name: string): string {
+  if (snapshotNamePattern.test(name)) return name;
+  throw usage(
+    `${JSON.stringify(name.slice(0, 60))} is no name of a snapshot`,
+    "write 1 to 32 lower-case letters, digits and inner hyphens",
+  );
+}
+
+export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => api.call("GET", paths.get(volume));
+
+/** By volume, each with its newest backup only. None from a member of an earlier release. */
+export async function readCatalogs(api: Api, prefix: string | undefined): Promise<ReadonlyMap<string, CatalogShown>> {
+  try {
+    const { items } = await allItems<CatalogShown>(
+      api,
+      { path: paths.list, name: "volumes", idOf: ({ volume }) => volume },
+      { prefix },
+    );
+    return new Map(items.map((catalog) => [catalog.volume, catalog]));
+  } catch (error) {
+    if (error instanceof Failure && error.reason === "not_found") return new Map();
+    throw error;
+  }
+}
+
+/** Prints the job and what it came to, or with --detach its id. */
+export async function runJob(
+  session: Session,
+  volume: string,
+  task: JobTask,
+  words: (job: JobShown) => string,
+): Promise<JobShown> {
+  const { api, call, shell } = session;
+  const id = await requestJob(api, volume, task);
+  const isDetached = call.switched("detach");
+  const job = isDetached ? await api.call<JobShown>("GET", paths.job(id)) : succeeded(await followJob(session, id));
+  printResult(call, shell, job, isDetached ? `job ${id} is requested; see: aether volume job list ${volume}` : words(job));
+  return job;
+}
+
+/** Has a node read the repository. */
+export async function listBackups(session: Session, volume: string, from: string): Promise<Outcome> {
+  return succeeded(await followJob(session, await requestJob(session.api, volume, { kind: "list", from }), 120_000)).outcome;
+}
+
+async function requestJob(api: Api, volume: string, task: JobTask): Promise<string> {
+  const { answer } = await api.call<Written>("POST", paths.request(volume), { body: { task }, idempotencyKey: randomUUID() });
+  return (answer as { readonly job: string }).job;
+}
+
+/** To its end, also across a change of leader. */
+export function followJob({ api, call, shell }: Session, id: string, patienceMs = 86_400_000): Promise<JobShown> {
+  const [progress, began] = [follow(shell), performance.now()];
+  const waiting = {
+    what: `job ${id} has ended`,
+    withinMs: call.duration("timeout") ?? patienceMs,
+    hint: `it goes on without you, unless: aether volume job cancel ${id}`,
+    say: (text: string) => progress.say(text),
+  };
+  let failures = 0;
+  return waitFor(waiting, async () => {
+    // The end is seen late by about a hundredth of the time.
+    await sleep(Math.min(1_000, (performance.now() - began) / 100));
+    try {
+      const job = await api.call<JobShown>("GET", paths.job(id));
+      failures = 0;
+      return job.endedAt === null ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
+    } catch (error) {
+      // A member that dies during a call hangs up like one that refuses the certificate, but not each time.
+      if (error instanceof Failure && (error.code === exit.notReady || ++failures < 3)) return { waiting: error.message };
+      throw error;
+    }
+  }).finally(() => progress.end());
+}
+
+function succeeded(job: JobShown): JobShown {
+  const { id, volume, state, node, outcome } = job;
+  if (state === "succeeded") return job;
+  const made = outcome.backup?.id ?? outcome.snapshot?.name;
+  const why = state === "cancelled" ? "was cancelled" : `failed${node === null ? "" : ` on ${node}`}: ${outcome.fault}`;
+  throw new Failure(
+    exit.failed,
+    `job ${id} ${why}`,
+    made === undefined ? `see: aether volume show ${volume}` : `${made} is made all the same`,
+  );
+}

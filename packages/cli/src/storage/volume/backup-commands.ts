@@ -1,0 +1,103 @@
+/** The commands of snapshots and backups, as data. */
+import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { allOutputs, detach, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+
+export const volumeArgument = { name: "volume", about: "an id of `aether volume list`", completion: "volume" } as const;
+const following = [detach, timeout("how long to follow the job (default 24h); it goes on afterwards")];
+const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
+const from: Flag = {
+  ...text("from-volume", "VOLUME", "the backups of this volume instead"),
+  aliases: ["from"],
+  completion: "volume",
+};
+
+export const volumeBackupCommands: readonly CommandSpec[] = [
+  {
+    path: ["volume", "snapshot"],
+    summary: "Keep a volume's present content beside it",
+    about: "A folder is copied while its instance is frozen. The hooks of [backup] run before and after.",
+    examples: [{ line: "aether volume snapshot db.0.data --name before-upgrade", about: "" }],
+    args: [volumeArgument],
+    flags: [text("name", "NAME", "default: the time"), ...following],
+    outputs: tableAndJson,
+    load: () => import("./snapshot.ts"),
+  },
+  {
+    path: ["volume", "backup", "create"],
+    summary: "Back a volume up to its repository now",
+    about: "[backup] in the workload's file names the repository. A job that verifies it and removes old backups follows.",
+    examples: [{ line: "aether volume backup create db.0.data", about: "" }],
+    args: [volumeArgument],
+    flags: following,
+    outputs: tableAndJson,
+    load: () => import("./backup.ts"),
+  },
+  {
+    path: ["volume", "backup", "list"],
+    summary: "Show a volume's backups and snapshots",
+    examples: [
+      { line: "aether volume backup list db.0.data", about: "" },
+      { line: "aether volume backup list db.0.data --refresh", about: "also those that another cluster has made" },
+    ],
+    args: [volumeArgument],
+    flags: [
+      { name: "refresh", kind: "switch", about: "have a node read the repository" },
+      from,
+      timeout("how long to wait for that (default 2m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./backups.ts"),
+  },
+  {
+    path: ["volume", "verify"],
+    summary: "Read a volume's whole repository back, and check it",
+    examples: [{ line: "aether volume verify db.0.data", about: "" }],
+    args: [volumeArgument],
+    flags: following,
+    outputs: tableAndJson,
+    load: () => import("./verify.ts"),
+  },
+  {
+    path: ["volume", "restore"],
+    summary: "Replace a volume's data with a backup or snapshot",
+    about:
+      "The backup is restored beside the data and verified. Then the instance stops, the data is swapped, and it starts again.",
+    examples: [
+      { line: "aether volume restore db.0.data", about: "the newest backup" },
+      { line: "aether volume restore db.0.data --at '2h ago' --node a2", about: "an earlier one, on another node" },
+      { line: "aether volume restore test.0.data --from-volume db.0.data", about: "into another workload" },
+      { line: "aether volume restore db.0.data --snapshot before-upgrade", about: "" },
+    ],
+    args: [volumeArgument],
+    flags: [
+      text("backup", "ID", "one of `aether volume backup list` (default: the newest)"),
+      text("at", "TIME", "the newest backup up to this time: '2026-11-21 12:00', '2h ago'"),
+      text("snapshot", "NAME", "go back to this snapshot instead"),
+      from,
+      { ...text("node", "NODE", "where (default: the volume's node if it answers, else the best bidder)"), completion: "node" },
+      yes,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./restore.ts"),
+  },
+  {
+    path: ["volume", "job", "list"],
+    summary: "Show the snapshots, backups and restores under way, and the last ones",
+    examples: [{ line: "aether volume job list db", about: "those of one workload" }],
+    args: [{ name: "volume", about: "only those of this volume or workload", optional: true, completion: "volume" }],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./jobs.ts"),
+  },
+  {
+    path: ["volume", "job", "cancel"],
+    summary: "Cancel a job on a volume",
+    about: "A restore can be cancelled until its data is being swapped in.",
+    examples: [{ line: "aether volume job cancel db.0.data.5f3a9c1e", about: "" }],
+    args: [{ name: "job", about: "an id of `aether volume job list`" }],
+    flags: following,
+    outputs: tableAndJson,
+    load: () => import("./cancel.ts"),
+  },
+];

@@ -1,0 +1,55 @@
+/** Backups and jobs in words. */
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { Backup, Consistency } from "@aether/core/internal/storage/job/shapes";
+import { momentText } from "../../base/terminal/moment.ts";
+
+export const consistencyText: Readonly<Record<Consistency, string>> = {
+  stopped: "no instance ran",
+  snapshot: "one moment",
+  frozen: "one moment, frozen",
+  hook: "live files, after the hook",
+  none: "live files",
+};
+
+export const backupText = ({ id, at, consistency }: Backup): string =>
+  `${id} of ${momentText(at)} (${consistencyText[consistency]})`;
+
+/** What an open job does, or what one has come to. */
+export function activityText({ state, cancelling, waiting, progress, node, outcome, task }: JobShown): string {
+  if (outcome.fault !== undefined) return outcome.fault;
+  if (state === "succeeded") return outcome.backup?.id ?? outcome.snapshot?.name ?? ("backup" in task ? task.backup : "");
+  if (waiting !== null) return `waits: ${waiting}`;
+  if (cancelling) return "being cancelled";
+  if (state === "swapping") return `${node} swaps the data`;
+  if (progress === null) return state;
+  const { step, doneBytes = 0, totalBytes = 0 } = progress;
+  const total = totalBytes > 0 ? ` of ${bytesText(totalBytes)}` : "";
+  return `${step} on ${node}${doneBytes > 0 ? `: ${bytesText(doneBytes)}${total}` : ""}`;
+}
+
+const dueText = (at: number | null): string => (at === null ? "" : `; the next is due ${momentText(at)}`);
+
+/** For `volume show`. */
+export function catalogFacts(catalog: CatalogShown): Record<string, string> {
+  const { repository, backups, snapshots, verified, nextBackupAt, nextSnapshotAt, jobs } = catalog;
+  const last = backups.at(-1);
+  return {
+    repository: repository ?? "",
+    backup: `${last === undefined ? "none" : backupText(last)}${dueText(nextBackupAt)}`,
+    verified: verified === null ? "" : `${momentText(verified.at)}, with ${verified.percent}% of the data`,
+    snapshots: `${snapshots.length === 0 ? "none" : `${snapshots.length}, the newest ${snapshots.at(-1)?.name}`}${dueText(nextSnapshotAt)}`,
+    jobs: jobs.map((job) => `${job.task.kind} ${job.id} (${activityText(job)})`).join(", "),
+  };
+}
+
+export const warningsOf = ({ volume, problems }: CatalogShown): string =>
+  problems.map((problem) => `warning: ${volume}: ${problem}\n`).join("");
+
+/** What the deletion of the volume takes and leaves. */
+export function removalText(catalog: CatalogShown | undefined): string {
+  if (catalog === undefined) return "";
+  const [last, { length }] = [catalog.backups.at(-1), catalog.snapshots];
+  const snapshots = length === 0 ? "" : `, with its ${length === 1 ? "snapshot" : `${length} snapshots`}`;
+  return `${snapshots} (${last === undefined ? "no backup of it is known" : `its backups stay, the newest of ${momentText(last.at)}`})`;
+}

@@ -1,0 +1,151 @@
+/** A volume's settings, snapshots, backups and restores by the real commands, on one local cluster. The tests build on each other. */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
+import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { exit } from "../../base/terminal/failure.ts";
+import { Operator } from "../../testing/operator.ts";
+
+const patiently = { timeout: 90_000, interval: 20 };
+const password = "planted-pa55word";
+
+const operator = new Operator("backups", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+const at = (name: string): string => join(operator.folder, name);
+
+async function aether(line: string, code: number = exit.done): Promise<string> {
+  const ended = await operator.run(...line.split(" "));
+  expect(ended.code, ended.stdout + ended.stderr).toBe(code);
+  return (ended.stdout + ended.stderr).replaceAll(/\s+/g, " ");
+}
+
+/** Its path. `keys` go on in the table of its volume. */
+function workloadFile(name: string, command: string, keys: string): string {
+  const head = `name = "${name}"\ncommand = '${command}; exec sleep 600'\ncpu = 0.01\nmemory = "64MiB"`;
+  writeFileSync(at(`${name}.toml`), `${head}\n[[volumes]]\nname = "data"\npath = "data"\n${keys}\n`);
+  return at(`${name}.toml`);
+}
+
+beforeAll(async () => {
+  await aether(`cluster bootstrap --config ${operator.file}`);
+  await aether("cluster scale --agents 1");
+});
+afterAll(() => operator.dispose());
+
+describe("a volume at a location", { timeout: 180_000 }, () => {
+  const [disk, data] = [at("ssd"), at("ssd/aether-volumes/old.0.data")];
+  const owner = process.getuid?.() === 0 ? 4_242 : process.getuid?.();
+  const starts = () => readFileSync(join(data, "starts"), "utf8");
+  const fileOf = (name: string, keys: string) =>
+    workloadFile(name, `echo ${name} >>data/starts`, `location = "${disk}"\n${keys}`);
+
+  it("waits until its disk is mounted, and gets its owner and mode", async () => {
+    const run = operator.begin(["run", fileOf("old", `size = "1MiB"\nowner = "${owner}"\nmode = "750"`)]);
+    await run.sees("aether-volumes; mount the share or disk");
+    mkdirSync(join(disk, "aether-volumes"), { recursive: true });
+    await run.ended;
+    await expect.poll(starts, patiently).toBe("old\n");
+    expect(statSync(data)).toMatchObject({ uid: owner, mode: 0o40_750 });
+  });
+
+  it("is read by a second workload, which cannot write", async () => {
+    await aether(`run ${fileOf("report", 'size = "1MiB"\nfrom = "old"\naccess = "read-only"')}`);
+    const { stdout, stderr } = await operator.run("exec", "report", "--", "sh", "-c", "cat data/starts; touch data/mine");
+    expect([stdout, stderr]).toEqual(["old\n", expect.stringContaining("Read-only file system")]);
+  });
+
+  it("goes to a renamed workload, and grows", async () => {
+    await aether("workload stop old");
+    await aether(`run ${fileOf("pg", 'size = "2MiB"\nfrom = "old"')}`);
+    await aether("workload remove old --purge --yes");
+    await expect.poll(starts, patiently).toBe("old\npg\n");
+    const shown = await aether("volume show old.0.data");
+    for (const part of [/ 2(\.0)? MiB/, `location ${disk} writer pg readers report.0.`]) expect(shown).toMatch(part);
+  });
+
+  it("has a snapshot beside its reader, and is rolled back after its name is asked for", async () => {
+    expect(await aether("volume snapshot old.0.data --name before")).toContain("is on a1 (one moment, frozen)");
+    await aether("workload remove report --purge --yes");
+    writeFileSync(join(data, "starts"), "damaged\n");
+    const restore = "volume restore old.0.data --snapshot before";
+    expect(await aether(restore, exit.rejected)).toMatch(/restarts its instance.*no terminal/);
+    await aether(`${restore} --yes`);
+    await expect.poll(starts, patiently).toBe("old\npg\npg\n");
+    expect(await aether("volume backups old.0.data")).toContain(" snapshot ");
+  });
+
+  it("is deleted with its last writer", async () => {
+    await aether("workload remove pg --purge --volumes --yes");
+    await expect.poll(() => readdirSync(join(disk, "aether-volumes")), patiently).toEqual([]);
+  });
+});
+
+describe.skipIf(pathOf("restic") === undefined)("a backup", { timeout: 300_000 }, () => {
+  const fileOf = (node: string, name: string, volume = "db.0.data"): string =>
+    join(operator.clusterFolder, "agents", node, "data/volumes", volume, name);
+  const read = (...place: Parameters<typeof fileOf>): string => readFileSync(fileOf(...place), "utf8");
+  function declare(name: string, more = ""): Promise<string> {
+    const keys = `size = "1MiB"
+[backup]
+repository = "${at("repository")}"
+password = "\${secrets:backup/password}"
+before = 'cp data/rows data/dump; while [ -e ${at("slow")} ]; do sleep 0.1; done'
+after = 'rm -f data/dump data/endless'
+${more}`;
+    return aether(`run ${workloadFile(name, "cat data/rows >data/seen", keys)}`);
+  }
+
+  it("outlives the leader, and its agent while restic runs", async () => {
+    makeQuickRepository(at("repository"), password);
+    writeFileSync(at("password"), password);
+    await aether(`secret set backup/password @${at("password")}`);
+    await declare("db");
+    writeFileSync(fileOf("a1", "rows"), "three");
+    // Only the hook that the next agent makes up for lets a backup end.
+    writeFileSync(fileOf("a1", "endless"), "");
+    truncateSync(fileOf("a1", "endless"), 2 ** 36);
+    const backup = operator.begin(["volume", "backup", "db.0.data"]);
+    await expect.poll(() => readdirSync(at("repository/locks")).join(), patiently).toMatch(/^\w{64}$/);
+    await operator.killMember("n1");
+    process.kill(operator.instances("agent-instances")[0]!.process!.pid, "SIGKILL");
+    await aether("cluster start");
+    expect((await backup.ended).stdout, backup.stderr()).toMatch(/^backup \w{8} of db.0.data: .* \(live files, after the hook\)/);
+    // The verification waits for every lock, so the first restic has ended.
+    await expect
+      .poll(() => aether("volume show db.0.data"), { ...patiently, interval: 300 })
+      .toMatch(/backup \w{8} of .* verified .* 10% of the data/);
+    expect([existsSync(fileOf("a1", "dump")), readdirSync(at("repository/snapshots")).length]).toEqual([false, 1]);
+  });
+
+  it("is restored on another node when its own is fenced", async () => {
+    await aether("cluster scale --agents 2");
+    await aether("fence a1 --because test --yes");
+    expect(await aether("volume restore db.0.data --yes")).toContain("db.0.data on a2 is restored from backup");
+    await expect.poll(() => read("a2", "seen"), patiently).toBe("three");
+    expect(read("a2", "dump")).toBe("three");
+  });
+
+  it("is found by the repository and its password alone, and goes into another workload", async () => {
+    await aether("workload remove db --purge --volumes --yes");
+    await declare("copy");
+    expect(await aether("volume restore copy.0.data --yes", exit.notFound)).toContain("it has some of db.0.data");
+    await aether("volume restore copy.0.data --from db.0.data --yes");
+    await expect.poll(() => read("a2", "seen", "copy.0.data"), patiently).toBe("three");
+  });
+
+  it("is scheduled without a restart, and can be cancelled", async () => {
+    writeFileSync(fileOf("a2", "rows", "copy.0.data"), "four");
+    writeFileSync(at("slow"), "");
+    await declare("copy", 'schedule = "* * * * * *"');
+    await expect.poll(() => read("a2", "dump", "copy.0.data"), patiently).toBe("four");
+    const { jobs } = await operator.json<{ jobs: JobShown[] }>("volume", "jobs", "copy");
+    expect(await aether(`volume cancel ${jobs.find(({ dueAt }) => dueAt !== null)?.id}`)).toContain("is cancelled");
+    expect(read("a2", "seen", "copy.0.data")).toBe("three");
+  });
+
+  it("leaves the password in no file of the cluster", () => {
+    expect(spawnSync("grep", ["-rlF", "-D", "skip", password, operator.home], { encoding: "utf8" }).stdout).toBe("");
+  });
+});

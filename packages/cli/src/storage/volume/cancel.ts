@@ -1,0 +1,17 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { followJob, withBackups } from "./backup-api.ts";
+
+/** `aether volume job cancel JOB`. */
+export const run = withBackups(async (session) => {
+  const { api, call, shell } = session;
+  const id = call.arg("job");
+  await api.call("POST", apiPaths.volumeBackups.cancel(id), { idempotencyKey: randomUUID() });
+  if (call.switched("detach")) return printResult(call, shell, { id }, `job ${id} is being cancelled`);
+  const job = await followJob(session, id);
+  if (job.state !== "cancelled")
+    throw new Failure(exit.rejected, `job ${id} had ${job.state} by then`, `see: aether volume job list ${job.volume}`);
+  printResult(call, shell, job, `job ${id} is cancelled`);
+});

@@ -1,0 +1,24 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Written } from "../../base/context/api.ts";
+import { requireVolume } from "../../base/placement/volumes.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
+
+/** `aether volume choose ID NODE`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const [id, node] = [call.arg("volume"), call.arg("node")];
+    const { node: recorded, rival } = await requireVolume(api, id);
+    const other = rival === undefined ? undefined : node === rival ? recorded : node === recorded ? rival : undefined;
+    const aside = other === undefined ? "" : `; ${other} sets its data aside`;
+    if (other !== undefined)
+      await confirmByName(shell, `${id} would go on with the data on ${node}${aside}`, id, call.switched("yes"));
+    const options = { body: { node }, idempotencyKey: randomUUID() };
+    const { index } = await api.call<Written>("POST", apiPaths.workloads.chooseVolumeNode(id), options);
+    printResult(call, shell, { id, node, index }, `${id} goes on with the data on ${node}${aside}`);
+    return exit.done;
+  });

@@ -1,0 +1,46 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Written } from "../../base/context/api.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
+import { lossText, requireVolume } from "../../base/placement/volumes.ts";
+
+/** `aether volume promote ID`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const id = call.arg("volume");
+    const { node: from, replication } = await requireVolume(api, id);
+    const hint = `see: aether volume show ${id}`;
+    if (replication === null) throw new Failure(exit.rejected, `volume ${id} is not replicated`, hint);
+    const { node, asOf, lossMs, promotable, promoting } = replication;
+    const copy = `the copy of ${momentText(asOf ?? 0)} on ${node}, which lacks ${lossText(lossMs)}`;
+    if (promotable && !promoting) await confirmByName(shell, `${id} would go on with ${copy}`, id, call.switched("yes"));
+    // Where nobody was asked no loss is accepted, and the leader says what stands in the way.
+    const options = { body: { maxLossMs: promotable ? lossMs : 0 }, idempotencyKey: randomUUID() };
+    const { index } = await api.call<Written>("POST", apiPaths.workloads.promoteVolume(id), options);
+    const promoted = !call.switched("detach");
+    if (promoted) {
+      const [progress, waiting] = [follow(shell), `${node} unpacks and verifies its copy`];
+      progress.say(waiting);
+      const withinMs = call.duration("timeout") ?? 1_800_000;
+      const after = await waitFor({ what: `${id} is promoted`, withinMs, everyMs: 200, hint }, async () => {
+        const volume = await requireVolume(api, id);
+        return volume.replication?.promoting === true ? { waiting } : { ready: volume };
+      }).finally(() => progress.end());
+      const why = after.replication?.fault ?? `${from} is back, or ${node} has left`;
+      if (after.node !== node) throw new Failure(exit.failed, `${id} stays on ${from}: ${why}`, hint);
+    }
+    printResult(
+      call,
+      shell,
+      { id, from, node, asOf, lossMs, index, promoted },
+      `${id} ${promoted ? "goes" : "will go"} on with ${copy}`,
+    );
+    return exit.done;
+  });

@@ -1,0 +1,46 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Written } from "../../base/context/api.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
+import { readVolume, requireVolume } from "../../base/placement/volumes.ts";
+import { checkedSnapshot, checkedVolume, readCatalogs, runJob, withBackups } from "./backup-api.ts";
+import { removalText } from "./backup-text.ts";
+
+/** `aether volume remove ID`. */
+export const run: Run = (call, shell) => (call.text("snapshot") === undefined ? removeVolume : removeSnapshot)(call, shell);
+
+const removeSnapshot = withBackups(async (session) => {
+  const { call, shell } = session;
+  const [id, name] = [checkedVolume(call.arg("volume")), checkedSnapshot(call.text("snapshot") ?? "")];
+  await confirmByName(shell, `this deletes the snapshot ${name} of ${id} for good`, name, call.switched("yes"));
+  await runJob(session, id, { kind: "remove-snapshot", name }, () => `snapshot ${name} of ${id} is deleted`);
+});
+
+const removeVolume: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const id = call.arg("volume");
+    const { node, inUse, replication, workload = id.split(".")[0] } = await requireVolume(api, id);
+    if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${workload}`);
+    const replica = replication?.node == null ? "" : `, and its replica on ${replication.node},`;
+    const copies = removalText((await readCatalogs(api, id)).get(id));
+    await confirmByName(shell, `this deletes the data of ${id} on ${node}${replica} for good${copies}`, id, call.switched("yes"));
+    const { index } = await api.call<Written>("DELETE", apiPaths.workloads.deleteVolume(id), { idempotencyKey: randomUUID() });
+    const deleted = !call.switched("detach");
+    const waiting = {
+      what: `${id} is deleted`,
+      withinMs: call.duration("timeout") ?? 120_000,
+      everyMs: 200,
+      hint: `the order stands; see: aether node show ${node}`,
+    };
+    if (deleted)
+      await waitFor(waiting, async () =>
+        (await readVolume(api, id))?.deleting === true ? { waiting: `${node} has not confirmed it` } : { ready: null },
+      );
+    printResult(call, shell, { id, node, index, deleted }, `volume ${id} is ${deleted ? "deleted" : "being deleted"}`);
+    return exit.done;
+  });

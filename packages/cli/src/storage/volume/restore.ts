@@ -1,0 +1,66 @@
+import type { Backup, JobTask } from "@aether/core/internal/storage/job/shapes";
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { readVolume } from "../../base/placement/volumes.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText, parseMoment } from "../../base/terminal/moment.ts";
+import { checkedSnapshot, checkedVolume, listBackups, readCatalog, runJob, withBackups, type Session } from "./backup-api.ts";
+import { backupText } from "./backup-text.ts";
+
+interface Choice {
+  readonly task: JobTask;
+  readonly what: string;
+}
+
+/** `aether volume restore ID`. */
+export const run = withBackups(async (session) => {
+  const { api, call, shell } = session;
+  const [id, snapshot] = [checkedVolume(call.arg("volume")), call.text("snapshot")];
+  const given = ["snapshot", "backup", "at", ...(snapshot === undefined ? [] : ["from", "node"])].filter(
+    (flag) => call.text(flag) !== undefined,
+  );
+  if (given.length > 1) throw usage(`--${given[0]} and --${given[1]} do not go together`, "see: aether volume restore --help");
+  const { task, what } = snapshot === undefined ? await chooseBackup(session, id) : await chooseSnapshot(session, id, snapshot);
+  const volume = await readVolume(api, id);
+  await confirmByName(shell, `this replaces the data of ${id} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
+  await runJob(session, id, task, ({ node }) => `${id} on ${node} is restored from ${what}`);
+});
+
+const consequenceText = (volume: VolumeShown | undefined): string =>
+  volume?.inUse === true ? ", and restarts its instance" : "";
+
+async function chooseSnapshot({ api }: Session, id: string, name: string): Promise<Choice> {
+  const found = (await readCatalog(api, id)).snapshots.find((each) => each.name === checkedSnapshot(name));
+  if (found === undefined)
+    throw new Failure(exit.notFound, `${id} has no snapshot ${JSON.stringify(name)}`, `see: aether volume backup list ${id}`);
+  return { task: { kind: "rollback", name }, what: `snapshot ${name} of ${momentText(found.at)}` };
+}
+
+/** The job names one backup, so that a later one cannot take the place of the one that was confirmed. */
+async function chooseBackup(session: Session, id: string): Promise<Choice> {
+  const { api, call } = session;
+  const [from, named, at, node] = [
+    checkedVolume(call.text("from-volume") ?? id),
+    call.text("backup")?.toLowerCase(),
+    call.text("at"),
+    call.text("node"),
+  ];
+  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
+  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
+  if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
+    throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backup list ${id}`);
+  const pick = (backups: readonly Backup[] = []) => backups.findLast((each) => named?.startsWith(each.id) ?? each.at <= until);
+  const choice = (backup: string, text: string): Choice => ({
+    task: { kind: "restore", from, backup, ...(node !== undefined && { node }) },
+    what: `${from === id ? "" : `${from}'s `}backup ${text}`,
+  });
+  const known = pick(from === id ? (await readCatalog(api, id)).backups : []);
+  // A list holds only the newest, so the node looks for one that is named.
+  if (named !== undefined) return choice(named, known === undefined ? named : backupText(known));
+  if (known !== undefined) return choice(known.id, backupText(known));
+  const { backups, others = [] } = await listBackups(session, id, from);
+  const found = pick(backups);
+  if (found !== undefined) return choice(found.id, backupText(found));
+  const hint = others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from` : `see: aether volume show ${id}`;
+  throw new Failure(exit.notFound, `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`, hint);
+}

@@ -1,0 +1,57 @@
+import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { factLines } from "../../workloads/workload/spec-text.ts";
+import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
+import { lossText, requireVolume, stateText } from "../../base/placement/volumes.ts";
+import { readCatalogs } from "./backup-api.ts";
+import { catalogFacts, warningsOf } from "./backup-text.ts";
+
+/** `aether volume show ID`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const volume = await requireVolume(api, call.arg("volume"));
+    const { id, node, driver, sizeBytes, tenant, replication, promoted, leftovers } = volume;
+    const backup = (await readCatalogs(api, id)).get(id) ?? null;
+    const facts = factLines({
+      volume: id,
+      state: stateText(volume),
+      node,
+      newer:
+        volume.rival === undefined
+          ? ""
+          : `perhaps on ${volume.rival}; to go on there: aether volume choose ${id} ${volume.rival}`,
+      driver,
+      location: volume.location ?? "",
+      writer: volume.workload ?? "",
+      readers: volume.readers?.join(", ") ?? "",
+      size: bytesText(sizeBytes),
+      tenant: tenant ?? "",
+      ...(replication && replicationFacts(id, replication)),
+      promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
+      ...(backup && catalogFacts(backup)),
+    });
+    const notes = leftovers.flatMap(
+      ({ node: other, folders }) =>
+        folders?.map((folder) => `set aside on ${other}: ${folder}`) ?? `${other} may still have earlier data`,
+    );
+    printResult(call, shell, { ...volume, backup }, [facts, ...notes].join("\n").trimEnd());
+    if (backup !== null) shell.err(warningsOf(backup));
+    return exit.done;
+  });
+
+function replicationFacts(id: string, replication: NonNullable<VolumeShown["replication"]>): Record<string, string> {
+  const { node, everyMs, asOf, bytes, lossMs, maxLossMs, fault, promotable, promoting } = replication;
+  return {
+    replica: `${node ?? "none"}, ${everyMs === null ? "no longer copied" : `copied every ${spanText(everyMs)}`}`,
+    "last copy": asOf === null ? "none" : `${momentText(asOf)}, ${bytesText(bytes ?? 0)}`,
+    "may lose": lossText(lossMs),
+    promotion: `after a fence, by ${maxLossMs === null ? "an operator" : `itself if at most ${spanText(maxLossMs)} are lost`}`,
+    problem: fault ?? "",
+    next: promotable && !promoting ? `aether volume promote ${id}` : "",
+  };
+}

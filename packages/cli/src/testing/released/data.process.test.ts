@@ -1,0 +1,108 @@
+/** What each release has written is opened by the commands of today, and all of it is there. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { BackupsAnswer, BackupTaken, RestoreAnswer } from "../../base/context/api.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { expectExit } from "../expect-exit.ts";
+import { folderOf, releaseFixtures } from "../release-fixtures.ts";
+import { ReleasedCluster } from "../released-cluster.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+/** What stays when the same is asked again later: not the index it was read at. */
+const settled = (answer: Fields): Fields => Object.fromEntries(Object.entries(answer).filter(([field]) => field !== "index"));
+const lines = (text: string): Fields[] =>
+  text
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line) as Fields);
+
+describe.each(releaseFixtures)("a cluster that version $version has written", (release) => {
+  const recorded = new Map(
+    (JSON.parse(readFileSync(join(folderOf(release), "recorded.json"), "utf8")) as { command: string; answer: Fields }[]).map(
+      ({ command, answer }) => [command, answer],
+    ),
+  );
+  const commands = [...recorded.keys()];
+  const [first = ""] = commands.flatMap((command) => /^backup show (\w+)$/.exec(command)?.[1] ?? []);
+  const recordedOf = (command: string): Fields => recorded.get(command) ?? {};
+  let cluster: ReleasedCluster;
+  beforeAll(async () => {
+    cluster = await ReleasedCluster.open(release);
+    const started = await cluster.run("cluster", "start");
+    expect(started.code, started.stderr).toBe(exit.done);
+  }, 240_000);
+  afterAll(() => cluster?.dispose());
+  const now = (command: string): Promise<Fields> => cluster.json<Fields>(...command.split(" "));
+
+  it.each(["settings list", "thresholds list"])("answers `aether %s` as it did", async (command) => {
+    expect(settled(await now(command))).toMatchObject(settled(recordedOf(command)));
+  });
+
+  it("has its nodes, one of them drained", async () => {
+    const wanted = (answer: Fields) =>
+      (answer["nodes"] as Fields[]).map(({ name, member, address, duty, left, retired, reason }) => {
+        return { name, member, address, duty, left, retired, reason };
+      });
+    expect(wanted(await now("node list"))).toEqual(wanted(recordedOf("node list")));
+    expect(await now("cluster status")).toMatchObject({
+      featureLevel: release.featureLevel,
+      quorum: { holds: true, answering: 3 },
+      digests: { equal: true },
+    });
+  });
+
+  it.each(["events", "history setting/app/count", "history node/n2"])("answers `aether %s` with every entry", async (command) => {
+    const past = recorded.get(command) as unknown as Fields[];
+    const answered = await cluster.run(...command.split(" "), "-o", "json");
+    expect(lines(answered.stdout).slice(0, past.length)).toEqual(past);
+  });
+
+  it("proves its log to the last entry of then, to the same digest", async () => {
+    const { chain, to, verified } = recordedOf("audit verify");
+    const proof = await now(`audit verify --to ${String(to)}`);
+    expect(proof).toMatchObject({ verified, to, chain });
+  });
+
+  it("has its backups, each sound, and plans the same restores", async () => {
+    const listed = recordedOf("backup list --limit 100");
+    expect(await now("backup list --limit 100")).toMatchObject({ backups: listed["backups"], drill: listed["drill"] });
+    const others = commands.filter((command) => /^backup (show|diff|verify|restore)/.test(command));
+    expect(others).toHaveLength(4);
+    for (const command of others) expect(settled(await now(command)), command).toMatchObject(settled(recordedOf(command)));
+  });
+
+  it("knows who was added and who was revoked", async () => {
+    const people = [
+      { name: "auditor", role: "viewer", renews: false, revoked: null },
+      { name: "oncall", revoked: { by: "admin", reason: "laptop lost" } },
+    ];
+    const added = ((await now("operator list"))["operators"] as Fields[]).filter(({ addedBy }) => addedBy === "admin");
+    expect(added).toMatchObject(release.featureLevel >= 2 ? people : []);
+  });
+
+  it("goes on: it is written to, backed up, pushed, restored and undone", async () => {
+    // Its log names the remote where it was then.
+    if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
+    expectExit(await cluster.run("node", "undrain", "n2"), exit.done);
+    expectExit(await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
+    const taken = await cluster.json<BackupTaken>("backup", "trigger");
+    expect(taken).toMatchObject({ new: true, changed: 2 });
+    expectExit(await cluster.run("backup", "push"), exit.done);
+    expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({
+      pushed: { commit: taken.commit, remote: cluster.remote },
+    });
+    const restored = await cluster.json<RestoreAnswer>("backup", "restore", first, "--yes");
+    expect(restored.things).toBeGreaterThan(5);
+    expect((await cluster.run("settings", "get", "app/ratio")).stdout).toBe("-0.125\n");
+    const undone = await cluster.run("backup", "restore", taken.commit, "--yes");
+    expect(undone.code, undone.stderr).toBe(exit.done);
+    expect((await cluster.run("settings", "get", "app/new", "-o", "json")).stdout).toContain("[");
+  });
+
+  it("has a repository that a new cluster can begin with", async () => {
+    const drill = await cluster.run("backup", "drill", "--from", `${cluster.remote}@${first}`);
+    expect(drill.code, drill.stderr).toBe(exit.done);
+    expect(drill.stdout).toContain(`drill of commit ${first.slice(0, 10)} ok`);
+  });
+});

@@ -1,0 +1,86 @@
+/** What programs and scripts of each release's users rely on: command lines that it took, and its HTTP API. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { commands, groups } from "../../commands.ts";
+import { globalFlags, type Invocation } from "../../base/terminal/command.ts";
+import { findSpelled, parseCommandLine } from "../../base/terminal/parse.ts";
+import { folderOf, releaseFixtures, type ReleaseFixture } from "../release-fixtures.ts";
+import { summariseApi, type ApiSummary } from "./api-summary.ts";
+
+const released = (release: ReleaseFixture, file: string): string => readFileSync(join(folderOf(release), file), "utf8");
+
+/** For each released command: the module and the export that ran it. "-" where the table made the function. */
+const handlers = readFileSync(join(folderOf(releaseFixtures[0]!), "../command-handlers.txt"), "utf8")
+  .trim()
+  .split("\n")
+  .map((line) => line.split("\t") as [path: string, module: string, name: string]);
+
+function parse(words: readonly string[]): Invocation {
+  const parsed = parseCommandLine(words, commands, groups);
+  if (parsed.kind !== "run") throw new Error(`${words.join(" ")} shows help`);
+  return parsed.call;
+}
+
+it("every released command is run by the function that ran it then", async () => {
+  for (const [path, module, name] of handlers) {
+    const command = findSpelled(path.split(" "), commands);
+    expect(command, path).toBeDefined();
+    // `apply` first sorts out the files that it refused then.
+    if (module === "-" || path === "apply") continue;
+    expect((await command!.load()).run, path).toBe(((await import(module)) as Record<string, unknown>)[name]);
+  }
+}, 120_000);
+
+it.each(releaseFixtures)("every command line that $version took names the same command, with the same values", (release) => {
+  for (const line of released(release, "command-lines.txt").trim().split("\n")) {
+    // command-lines.mjs writes the path, "x" for each argument, and then flags with their values.
+    const [head = "", ...flags] = line.split(/ (?=-)/);
+    const path = head.split(" ").filter((word) => word !== "x");
+    const call = parse(line.split(" "));
+    expect(call.command, line).toBe(findSpelled(path, commands));
+    expect(Object.values(call.args), line).toEqual(head.split(" ").slice(path.length));
+    for (const [written = "", value] of flags.map((flag) => flag.split(" "))) {
+      const name = [...call.command.flags, ...globalFlags].find(({ short }) => `-${short}` === written)?.name ?? written.slice(2);
+      expect(String(call.text(name)), `${line}: ${written}`).toBe(value === "5s" ? "5000" : (value ?? "true"));
+    }
+  }
+});
+
+// `volume backup VOLUME` needs no line: the id of a volume has dots, so none is called "list".
+it.each([
+  "apps NAME",
+  "deploy NAME",
+  "fence NAME --because x",
+  "alerts silence NAME",
+  "scale NAME -n 1",
+  "rollback NAME",
+  "top NAME",
+])("in `%s`, a name that has become a verb is still a name", (line) => {
+  const path = line.split(" NAME")[0]!;
+  const verbs = new Set(commands.flatMap((command) => command.path));
+  for (const name of [...verbs].filter((verb) => !handlers.some(([taken]) => taken === `${path} ${verb}`))) {
+    const call = parse(line.replace("NAME", name).split(" "));
+    expect([call.command.path, Object.values(call.args)]).toEqual([findSpelled(path.split(" "), commands)?.path, [name]]);
+  }
+});
+
+it.each(releaseFixtures)("the API has every route, parameter and answered field of $version, and needs no more", (release) => {
+  const document = readFileSync(join(folderOf(release), "../../api/openapi.json"), "utf8");
+  const today = summariseApi(JSON.parse(document) as Parameters<typeof summariseApi>[0]);
+  const named = (name: string): string => name.replace(/!$/, "");
+  const missing = Object.entries(JSON.parse(released(release, "api.json")) as ApiSummary).flatMap(([route, then]) => {
+    const now = today[route];
+    if (now === undefined) return [`${route} is gone`];
+    const taken = new Set(now.takes.map(named));
+    const answered = new Set(now.answers);
+    return [
+      ...then.takes.filter((name) => !taken.has(named(name))).map((name) => `${route} does not take ${named(name)}`),
+      ...now.takes
+        .filter((name) => name.endsWith("!") && !then.takes.includes(name))
+        .map((name) => `${route} needs ${named(name)}`),
+      ...then.answers.filter((field) => !answered.has(field)).map((field) => `${route} does not answer ${field}`),
+    ];
+  });
+  expect(missing).toEqual([]);
+});

@@ -1,0 +1,24 @@
+import type { Sample } from "@aether/core/internal/cluster/agent/routes";
+import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Api } from "../../base/context/api.ts";
+import { readActiveAgents } from "../../base/nodes/roster.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+
+/** Those of a pool's nodes. Null unless all are known: a node may be away, and a tenant may not read nodes. */
+export async function readProcessors(api: Api, pool: string): Promise<readonly string[] | null> {
+  try {
+    const names = (await readActiveAgents(api)).flatMap(({ name, agent }) => (agent?.pool === pool ? name : []));
+    const found = new Set<string | undefined>();
+    for (let at = 0; at < names.length; at += samplesMax) {
+      const page = names.slice(at, at + samplesMax);
+      const path = `${apiPaths.agents.telemetry}?names=${encodeURIComponent(page.join(","))}`;
+      const { samples } = await api.call<{ samples: Sample[] }>("GET", path);
+      for (const name of page) found.add(samples.find((sample) => sample.name === name)?.telemetry?.versions.architecture);
+    }
+    return found.size === 0 || found.has(undefined) ? null : [...found].filter((each) => each !== undefined);
+  } catch (error) {
+    if (error instanceof Failure) return null;
+    throw error;
+  }
+}

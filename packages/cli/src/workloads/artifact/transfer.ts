@@ -1,0 +1,70 @@
+/** The client's side of an upload (docs/internals/artifacts.md). */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
+import type { Api } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+
+export interface Transfer extends UploadRequest {
+  readonly digest: string;
+  /** In parts of at most 1 MiB. */
+  readonly read: (offset: number) => AsyncIterable<Uint8Array>;
+  readonly say: (doing: string, done: number) => void;
+}
+
+const timeoutMs = 25_000;
+/** Without progress. Members also get the time to hash the file, at 20 MB a second. */
+const patienceMs = (bytes: number): number => 120_000 + bytes / 20_000;
+
+/** Through the first member that can take it. */
+export async function transferArtifact(connection: Connection, transfer: Transfer): Promise<readonly Copy[]> {
+  const failures: Failure[] = [];
+  for (const endpoint of connection.context.endpoints) {
+    try {
+      return await transferTo(connection.member(endpoint), transfer);
+    } catch (error) {
+      if (!(error instanceof Failure) || !isOfOneMember(error)) throw error;
+      failures.push(error);
+    }
+  }
+  const causes = new Set(failures.map(({ message }) => `\n  ${message.replace(/^no member answers: /, "no answer from ")}`));
+  const isFull = failures.some(({ reason }) => reason === "too_large");
+  const hint = isFull ? "make room there, then run this again" : "run this again to resume it; see: aether cluster status";
+  throw new Failure(exit.notReady, `the upload did not finish:${[...causes].join("")}`, hint);
+}
+
+/** A member that dies resets the connection, as one does that refuses a certificate. */
+const isOfOneMember = ({ code, reason, message }: Failure): boolean =>
+  code === exit.notReady || reason === "too_large" || reason === "ambiguous" || message.endsWith(" ECONNRESET");
+
+/** To one member. */
+export async function transferTo(api: Api, transfer: Transfer): Promise<readonly Copy[]> {
+  const { digest, bytes, tag, proof, say } = transfer;
+  for (let most = -1, since = 0; ;) {
+    const call = { body: { bytes, tag, proof }, idempotencyKey: digest, timeoutMs };
+    const { state, received, copies } = await api.call<Upload>("POST", apiPaths.artifacts.upload(digest), call);
+    if (state === "stored") return copies;
+    const done = copies.reduce((sum, copy) => sum + copy.received, received);
+    if (done > most) [most, since] = [done, performance.now()];
+    if (performance.now() - since > patienceMs(bytes)) throw new Failure(exit.notReady, "the members make no progress", "");
+    const copying = copies.filter((copy) => copy.state === "copying" && copy.received < bytes).map((copy) => copy.received);
+    if (state === "receiving") await sendParts(api, transfer, received);
+    else if (copying.length === 0) say("verifying", received);
+    else say("replicating", Math.max(...copying));
+  }
+}
+
+/** Returns early when the member expects another offset: it gets the same bytes from elsewhere too. */
+async function sendParts(api: Api, { digest, bytes, read, say }: Transfer, from: number): Promise<void> {
+  let offset = from;
+  for await (const body of read(from)) {
+    if (offset + body.length > bytes) break;
+    say(from === 0 ? "uploading" : "resuming", offset);
+    const path = `${apiPaths.artifacts.append(digest)}?offset=${offset}&bytes=${bytes}`;
+    const { received } = await api.call<Pick<Upload, "received">>("PUT", path, { body, idempotencyKey: digest, timeoutMs });
+    offset += body.length;
+    if (received !== offset) return;
+  }
+  if (offset !== bytes)
+    throw new Failure(exit.failed, "the file's size changed during the upload", "run this again when it is complete");
+}

@@ -1,0 +1,85 @@
+import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { tableAndJson } from "../../base/terminal/flags.ts";
+
+const workload = { name: "workload", about: "its name, or an instance such as web.1", completion: "workload" } as const;
+const instance = (otherwise: string): Flag => ({
+  name: "instance",
+  kind: "text",
+  placeholder: "NAME",
+  about: `which instance: web.1, or 1 (default: ${otherwise})`,
+});
+const oneInstance = instance("the first that runs");
+
+export const accessCommands: readonly CommandSpec[] = [
+  {
+    path: ["logs"],
+    summary: "Show the output of a workload",
+    about: "With several instances, each line begins with the name of its instance.",
+    examples: [
+      { line: "aether logs web", about: "all that the nodes keep" },
+      { line: "aether logs web --follow --limit 20", about: "also across restarts and moves" },
+      { line: "aether logs web --instance 1 --previous", about: "before its last move or update" },
+    ],
+    args: [workload],
+    flags: [
+      { name: "follow", short: "f", kind: "switch", about: "print new lines until the workload ends, or Ctrl-C" },
+      {
+        name: "limit",
+        aliases: ["lines"],
+        short: "n",
+        kind: "integer",
+        placeholder: "N",
+        about: "only the last N lines of each instance",
+      },
+      instance("all"),
+      { name: "previous", short: "p", kind: "switch", about: "the log before the last move, update or run of a job" },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./logs.ts"),
+  },
+  {
+    path: ["exec"],
+    summary: "Run a command inside a workload",
+    about: "Input and output pass unchanged. The exit code is the command's. The cluster\nrecords who ran which program.",
+    examples: [
+      { line: "aether exec web -- ls -l", about: "" },
+      { line: "aether exec db -- psql < dump.sql", about: "with input" },
+    ],
+    args: [workload, { name: "command", about: "the program and its arguments, after --", many: true }],
+    flags: [oneInstance],
+    outputs: ["table"],
+    load: () => import("./exec.ts"),
+  },
+  {
+    path: ["shell"],
+    summary: "Open a terminal inside a workload",
+    about: "Leave it with exit or Ctrl-D. The cluster records who opened it, when and where.",
+    examples: [
+      { line: "aether shell web", about: "" },
+      { line: "aether shell web --instance 1 -- top", about: "another program than the shell" },
+    ],
+    args: [workload, { name: "command", about: "what to run instead of a shell, after --", many: true, optional: true }],
+    flags: [oneInstance],
+    outputs: ["table"],
+    load: () => import("./exec.ts"),
+  },
+  {
+    path: ["cp"],
+    summary: "Copy a file or folder to or from a workload",
+    about:
+      "If TARGET is a folder, the copy goes into it. Nothing is replaced until all has\narrived. The workload needs sh and tar. " +
+      "Of an instance that does not run,\ncp reaches the volumes.",
+    examples: [
+      { line: "aether cp ./site web:/srv", about: "makes or updates /srv/site" },
+      { line: "aether cp web:report.csv .", about: "from its working folder" },
+      { line: "aether cp nightly:dumps .", about: "the volume of a job that has ended" },
+    ],
+    args: [
+      { name: "source", about: "PATH or WORKLOAD:PATH", completion: "file" },
+      { name: "target", about: "WORKLOAD:PATH or PATH", completion: "file" },
+    ],
+    flags: [oneInstance],
+    outputs: tableAndJson,
+    load: () => import("./cp.ts"),
+  },
+];

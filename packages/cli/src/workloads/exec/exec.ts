@@ -1,0 +1,41 @@
+/** `aether exec` and `aether shell`. They differ in the terminal, which `shell` asks for when its own input is one. */
+import { spawnSync } from "node:child_process";
+import { finished } from "node:stream/promises";
+import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
+import type { Run } from "../../base/terminal/command.ts";
+import { usage } from "../../base/terminal/failure.ts";
+import { findRunning } from "./instances.ts";
+import { openStream } from "./stream.ts";
+
+const size = () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 });
+
+export const run: Run = async (call, shell) => {
+  const { context, instance, stale } = await findRunning(call, shell, call.arg("workload"));
+  const atTerminal = call.command.path[0] === "shell" && shell.inIsTerminal;
+  const { end, stdout, stderr, exited } = await openStream(context, instance, {
+    t: "exec",
+    placement: instance.placement,
+    command: call.texts("command"),
+    stale,
+    ...(atTerminal && { terminal: { name: shell.env["TERM"] || "xterm", ...size() } }),
+  });
+  if (atTerminal) {
+    process.stdin.setRawMode(true);
+    // Node's raw mode still turns LF into CR LF, which misplaces the cursor of full-screen programs. Leaving raw mode undoes this too.
+    spawnSync("stty", ["-opost"], { stdio: ["inherit", "ignore", "ignore"] });
+    process.stdout.on("resize", () => end.send({ t: "resize", ...size() }));
+  }
+  try {
+    stdout.pipe(process.stdout);
+    stderr.pipe(process.stderr);
+    const printed = Promise.all([finished(stdout), finished(stderr)]);
+    const sent = end.transmit(channels.stdin, process.stdin).catch((error: Error) => {
+      throw usage(`cannot read the input: ${error.message}`, "for a command without input, add < /dev/null");
+    });
+    await Promise.race([printed, sent]);
+    await printed;
+    return await exited;
+  } finally {
+    if (atTerminal) process.stdin.setRawMode(false);
+  }
+};

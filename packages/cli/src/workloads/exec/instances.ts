@@ -1,0 +1,123 @@
+/** Which placements of a workload a command means. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { slotOf } from "@aether/core/internal/workloads/spec/storage";
+import type { Api } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import type { Context } from "../../base/context/contexts.ts";
+import { requireLevel } from "../../base/context/require-level.ts";
+import { withStaleReads } from "../../base/context/stale-reads.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+/** "web.1" is short for "web --instance 1". */
+export function targetOf(call: Invocation, word = call.arg("workload")): { name: string; given: string | undefined } {
+  const [dot, given] = [word.indexOf("."), call.text("instance")];
+  if (dot < 1) return { name: word, given };
+  if (given !== undefined) throw usage(`${word} names an instance already`, "leave out --instance");
+  return { name: word.slice(0, dot), given: word };
+}
+
+/** A service's name means its stable release, or its first one, also if that has failed. */
+export async function readTarget(api: Api, name: string, shell: Shell): Promise<WorkloadShown> {
+  try {
+    return await readWorkload(api, name);
+  } catch (error) {
+    if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
+    const service = await orNull(api.call<ServiceShown>("GET", apiPaths.applications.get(name)));
+    const [[side, other], last] = [service?.sides ?? [], service?.deployment];
+    const meant = (side ?? last)?.workload;
+    const workload = meant === undefined ? null : await orNull(readWorkload(api, meant));
+    if (workload === null) throw error;
+    if (other !== undefined) shell.err(`this is ${meant}; the candidate is ${other.workload}\n`);
+    else if (last?.state === "rolled-back")
+      shell.err(`this is ${meant}${last.workload === meant ? ", which" : `; ${last.workload}`} was rolled back\n`);
+    return workload;
+  }
+}
+
+/** Those that `--instance` names, by instance, and then the newest first. */
+export function placementsOf(
+  { name: workload, spec, instances, earlier }: WorkloadShown,
+  given: string | undefined,
+): InstanceShown[] {
+  const all = [...instances, ...earlier].toSorted(
+    (a, b) => a.name.localeCompare(b.name, "en", { numeric: true }) || b.placedAt - a.placedAt,
+  );
+  if (given === undefined || all.length === 0) return all;
+  // Before the dot may stand the name of the workload's service.
+  const slot = given.slice(given.indexOf(".") + 1);
+  const isOwn = !given.includes(".") || [workload, spec.service].includes(given.slice(0, given.indexOf(".")));
+  const named = all.filter(
+    ({ name, placement }) => name === given || (isOwn && name === `${workload}.${slot}`) || placement === given,
+  );
+  if (named.length === 0)
+    throw new Failure(exit.notFound, `${workload} has no instance ${given}`, `aether workload show ${workload}`);
+  return named;
+}
+
+export async function findRunning(
+  call: Invocation,
+  shell: Shell,
+  word: string,
+): Promise<{ context: Context; instance: InstanceShown; stale: boolean }> {
+  const { name, given } = targetOf(call, word);
+  const connection = await connect(call, shell);
+  const api = withStaleReads(connection.api, shell);
+  const workload = await readTarget(api, name, shell).finally(() => connection.close());
+  return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
+}
+
+export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
+
+/** An instance that runs; else one that has volumes. */
+export async function findCopied(
+  call: Invocation,
+  shell: Shell,
+  word: string,
+): Promise<{ context: Context; instance: Copied; stale: boolean }> {
+  const { name, given } = targetOf(call, word);
+  const connection = await connect(call, shell);
+  const api = withStaleReads(connection.api, shell);
+  try {
+    const workload = await readTarget(api, name, shell);
+    const asked = workload.instances.some(({ placement }) => placement === given)
+      ? given?.split(".")[1]
+      : given?.replace(/^[^.]*\./, "");
+    const runs = workload.instances.some(
+      (each) => each.state === "running" && (asked === undefined || each.name === `${workload.name}.${asked}`),
+    );
+    const volume = runs
+      ? undefined
+      : workload.volumes.find(({ id, deleting }) => !deleting && slotOf(id) === (asked ?? slotOf(id)));
+    if (volume === undefined)
+      return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
+    const instance = `${workload.name}.${slotOf(volume.id)}`;
+    await requireLevel(api, 6, `${instance} is not running, and a copy at rest`);
+    return {
+      context: connection.context,
+      instance: { workload: workload.name, name: instance, node: volume.node, placement: instance, atRest: true },
+      stale: api.isStale(),
+    };
+  } finally {
+    connection.close();
+  }
+}
+
+function runningOf(workload: WorkloadShown, given: string | undefined, shell: Shell): InstanceShown {
+  const named = placementsOf(workload, given);
+  const [instance, other] = named.filter(({ state }) => state === "running");
+  if (instance === undefined) {
+    const found = named[0] ?? workload;
+    throw new Failure(
+      exit.rejected,
+      `${found.name} is not running: its state is ${found.state}`,
+      `aether workload show ${workload.name}`,
+    );
+  }
+  if (other !== undefined && shell.errIsTerminal) shell.err(`${instance.name} on ${instance.node}; --instance chooses another\n`);
+  return instance;
+}

@@ -1,0 +1,110 @@
+/** `aether logs`: one stream for each placement. To follow, it watches the workload for new placements and resumes streams that break. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { connect, type Connection } from "../../base/context/connection.ts";
+import { withStaleReads } from "../../base/context/stale-reads.ts";
+import { readWorkload } from "../../base/placement/read.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { placementsOf, readTarget, targetOf } from "./instances.ts";
+import { PlacementLog, type LogOutput } from "./placement-log.ts";
+
+const watchMs = 1_000;
+const followedMax = 100;
+const finalStates = new Set(["stopped", "succeeded", "failed", "refused", "abandoned", "fenced", "removed"]);
+
+export const run: Run = async (call, shell) => {
+  if (call.switched("follow") && call.switched("previous"))
+    throw usage("a previous log does not grow", "leave out --follow or --previous");
+  const connection = await connect(call, shell);
+  try {
+    const api = withStaleReads(connection.api, shell);
+    const workload = await readTarget(api, targetOf(call).name, shell);
+    const chosen = choose(workload, call);
+    const output: LogOutput = {
+      shell,
+      isStale: api.isStale,
+      json: call.output === "json",
+      prefixed: new Set(chosen.map(({ name }) => name)).size > 1,
+    };
+    const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("limit"), output));
+    if (call.switched("follow")) return await follow({ ...connection, api }, workload, logs, call, output);
+    if (logs.length > 0) return await printEach(logs, shell);
+    const why = call.switched("previous") ? "no previous log; restarts on the same node go on in the current one" : "not run yet";
+    throw new Failure(exit.notFound, `${workload.name} has ${why}`, `aether workload show ${workload.name}`);
+  } finally {
+    connection.close();
+  }
+};
+
+/** Of each instance the newest placement and any that still runs, or the one before. Instances that were scaled away count only when named. */
+function choose(workload: WorkloadShown, call: Invocation): InstanceShown[] {
+  const { given } = targetOf(call);
+  const ran = placementsOf(workload, given).filter(({ state }) => state !== "refused");
+  const current = new Set(workload.instances.map(({ name }) => name));
+  return [...Map.groupBy(ran, ({ name }) => name)].flatMap(([name, stays]) => {
+    if (given === undefined && current.size > 0 && !current.has(name)) return [];
+    return call.switched("previous")
+      ? stays.slice(1, 2)
+      : stays.filter(({ state }, at) => at === 0 || state === "running").toReversed();
+  });
+}
+
+/** A node that does not answer keeps back only its own logs. */
+async function printEach(logs: readonly PlacementLog[], shell: Shell): Promise<number> {
+  let last: Failure | undefined;
+  for (const log of logs) {
+    await log.print(false).catch((error: unknown) => {
+      if (!(error instanceof Failure)) throw error;
+      if (last !== undefined) shell.err(`${last.message}\n`);
+      last = error;
+    });
+  }
+  if (last !== undefined) throw last;
+  return exit.done;
+}
+
+async function follow(
+  { api, context }: Connection,
+  first: WorkloadShown,
+  logs: readonly PlacementLog[],
+  call: Invocation,
+  output: LogOutput,
+): Promise<number> {
+  if (logs.length > followedMax)
+    throw usage(`${first.name} has more than ${followedMax} instances to follow`, "choose one with --instance");
+  const { given } = targetOf(call);
+  const followed = new Map<PlacementLog, Promise<unknown>>();
+  const errors: unknown[] = [];
+  const begin = (log: PlacementLog) =>
+    followed.set(
+      log,
+      log.follow().then(
+        () => followed.delete(log),
+        (error: unknown) => errors.push(error),
+      ),
+    );
+  for (const log of logs) begin(log);
+  let known = new Set(placementsOf(first, given).map(({ placement }) => placement));
+  if (logs.length === 0) output.shell.err(`${first.name} has not run yet\n`);
+  for (let workload = first; errors.length === 0;) {
+    const all = placementsOf(workload, given);
+    output.prefixed ||= given === undefined && workload.desired > 1;
+    for (const instance of all) if (!known.has(instance.placement)) begin(new PlacementLog(context, instance, undefined, output));
+    known = new Set(all.map(({ placement }) => placement));
+    const live = new Set(all.filter(({ state }) => !finalStates.has(state)).map(({ placement }) => placement));
+    for (const log of followed.keys()) if (!live.has(log.instance.placement)) log.finish();
+    if (live.size === 0 && finalStates.has(workload.state) && workload.nextRunAt === null) {
+      await Promise.all(followed.values());
+      if (errors.length === 0) return exit.done;
+    }
+    await sleep(watchMs);
+    try {
+      workload = await readWorkload(api, first.name);
+    } catch (error) {
+      if (!(error instanceof Failure) || error.code !== exit.notReady) throw error;
+    }
+  }
+  throw errors[0];
+}

@@ -1,0 +1,92 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
+import type { Api } from "../../base/context/api.ts";
+import { reasonsText, statusText } from "../../base/placement/text.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { watch } from "../workload/follow.ts";
+import { withWorkloads } from "../workload/with-workloads.ts";
+
+const columns: readonly Column<Move>[] = [
+  { title: "INSTANCE", cell: ({ instance }) => instance, long: "cut" },
+  { title: "FROM", cell: ({ from }) => from },
+  { title: "TO", cell: ({ to }) => to },
+  { title: "BIDS", cell: ({ bid, gain }) => `${bid} → ${bid + gain}`, right: true, spare: 1 },
+  { title: "GAIN", cell: ({ gain }) => `${gain > 0 ? "+" : ""}${gain}`, right: true },
+  { title: "FOR", cell: ({ reason, interrupts }) => (interrupts ? `${reason}; stops first` : reason) },
+];
+
+/** `aether workload rebalance`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const plan = await readPlan(api, call);
+    const { moves, asked, answered, complete } = plan;
+    if (answered < asked) shell.err(`note: ${asked - answered} of ${counted(asked, "node")} did not answer\n`);
+    if (!complete) shell.err("note: the plan has reached a limit, and more moves may be possible\n");
+    const table = renderTable(columns, moves, false, shell.columns);
+    if (call.switched("dry-run") || moves.length === 0) {
+      printResult(
+        call,
+        shell,
+        { ...plan, moved: [] },
+        moves.length === 0 ? `no move gains enough among ${counted(answered, "node")}` : table.trimEnd(),
+      );
+      return exit.done;
+    }
+    shell.err(table);
+    await confirm(shell, `this moves ${counted(moves.length, "instance")}`, call.switched("yes"));
+    const moved = [];
+    for (const move of moves)
+      moved.push({ instance: move.instance, from: move.from, to: await makeMove(api, move, call, shell) });
+    printResult(call, shell, { ...plan, moved }, `moved ${counted(moved.length, "instance")}`);
+    return exit.done;
+  });
+
+async function readPlan(api: Api, call: Invocation): Promise<RebalancePlan> {
+  const pool = call.text("pool");
+  const query = new URLSearchParams(pool === undefined ? {} : { pool });
+  for (const [key, flag, most] of [
+    ["gainMin", "min-gain", 1_000],
+    ["movesMax", "max-moves", 100],
+  ] as const) {
+    const value = call.integer(flag);
+    if (value === undefined) continue;
+    if (value < 1 || value > most)
+      throw usage(`--${flag} ${value} is not from 1 to ${most}`, "see: aether workload rebalance --help");
+    query.set(key, String(value));
+  }
+  const plan = await api.call<RebalancePlan>("GET", `${apiPaths.rebalance.plan}?${query.toString()}`, { timeoutMs: 30_000 });
+  if (pool !== undefined && plan.asked === 0)
+    throw new Failure(exit.notFound, `no node of pool ${JSON.stringify(pool)} is on duty`, "see: aether pool list");
+  return plan;
+}
+
+/** Resolves with the node that has won, once the instance is ready there and has ended on the old one. */
+async function makeMove(
+  api: Api,
+  { placement, workload: name, instance, from }: Move,
+  call: Invocation,
+  shell: Shell,
+): Promise<string> {
+  await api.call("POST", apiPaths.workloads.move(placement), { body: {}, idempotencyKey: randomUUID() });
+  const givenUp = (why: string) =>
+    new Failure(exit.failed, `${why}; no further instance is moved`, `see: aether workload show ${name}`);
+  return watch({ api, name, call, shell }, "moved", ({ instances, waiting, desired }, tell) => {
+    if (desired === 0) throw givenUp(`${name} was stopped`);
+    const own = instances.filter((each) => each.name === instance);
+    const next = own.find((each) => each.placement !== placement);
+    if (next === undefined)
+      return { waiting: `${instance} leaves ${from}${waiting === null ? "" : `; ${reasonsText(waiting)}`}` };
+    const status = `${instance} on ${next.node}: ${statusText(next)}`;
+    if (next.state === "failed" || next.state === "restarting") throw givenUp(status);
+    if (!next.ready || own.length > 1) return { waiting: status };
+    tell(`${instance} has moved from ${from} to ${next.node}`);
+    return { ready: next.node };
+  });
+}

@@ -1,0 +1,71 @@
+/** Logins that `podman login` and `docker login` have stored: containers-auth.json(5). */
+import { execFile } from "node:child_process";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { readTextIfThere } from "../../base/terminal/text-file.ts";
+import { canonicalHost, dockerHub, type ImageReference } from "./reference.ts";
+
+export interface Login {
+  /** "user:password" in base64. */
+  readonly basic: string;
+  /** The file or helper that has it. */
+  readonly source: string;
+}
+
+interface AuthFile {
+  readonly auths?: Readonly<Record<string, { readonly auth?: unknown } | null>>;
+  readonly credHelpers?: Readonly<Record<string, unknown>>;
+  readonly credsStore?: unknown;
+}
+
+/** The first file with a login wins, and within it the longest matching path. */
+export async function findLogin({ host, repository }: ImageReference, env: NodeJS.ProcessEnv): Promise<Login | null> {
+  for (const source of authFiles(env)) {
+    const { auths, credHelpers, credsStore } = await readAuthFile(source);
+    const [entry] = Object.entries(auths ?? {})
+      .filter(([key]) => `${host}/${repository}/`.startsWith(`${scopeOf(key)}/`))
+      .toSorted(([a], [b]) => scopeOf(b).length - scopeOf(a).length);
+    const auth = entry?.[1]?.auth;
+    const helper = credHelpers?.[host] ?? (entry === undefined || auth ? undefined : credsStore);
+    if (typeof helper === "string") return askHelper(`docker-credential-${helper}`, host, env);
+    if (typeof auth === "string" && auth !== "") return { basic: Buffer.from(auth, "base64").toString("base64"), source };
+  }
+  return null;
+}
+
+function authFiles(env: NodeJS.ProcessEnv): readonly string[] {
+  const { REGISTRY_AUTH_FILE, XDG_RUNTIME_DIR, XDG_CONFIG_HOME, DOCKER_CONFIG, HOME = homedir() } = env;
+  if (REGISTRY_AUTH_FILE) return [REGISTRY_AUTH_FILE];
+  const ofRoot = process.getuid?.() === 0 ? ["/run/containers/0/auth.json"] : [];
+  return [
+    ...(XDG_RUNTIME_DIR ? [join(XDG_RUNTIME_DIR, "containers/auth.json")] : ofRoot),
+    join(XDG_CONFIG_HOME || join(HOME, ".config"), "containers/auth.json"),
+    join(DOCKER_CONFIG || join(HOME, ".docker"), "config.json"),
+  ];
+}
+
+/** A key that is a URL stands for its whole host. */
+const scopeOf = (key: string): string => canonicalHost(key.replace(/^https?:\/\/([^/]*).*/, "$1"));
+
+async function readAuthFile(path: string): Promise<AuthFile> {
+  const text = await readTextIfThere(path, { what: "the registry logins in", code: exit.failed });
+  try {
+    return (JSON.parse(text?.trim() || "{}") as AuthFile | null) ?? {};
+  } catch {
+    throw new Failure(exit.failed, `${path} is not JSON`, "delete it, and log in to the registry again");
+  }
+}
+
+async function askHelper(program: string, host: string, env: NodeJS.ProcessEnv): Promise<Login | null> {
+  try {
+    const answer = promisify(execFile)(program, ["get"], { env, timeout: 60_000 });
+    answer.child.stdin?.on("error", () => {}).end(host === dockerHub ? `https://index.${dockerHub}/v1/` : host);
+    const { Username, Secret } = JSON.parse((await answer).stdout) as { Username: string; Secret: string };
+    return { basic: Buffer.from(`${Username}:${Secret}`).toString("base64"), source: program };
+  } catch (error) {
+    if ((error as { stdout?: string }).stdout?.includes("credentials not found")) return null;
+    throw new Failure(exit.failed, `${program} gave no login for ${host}`, "check that it is installed, and log in again");
+  }
+}

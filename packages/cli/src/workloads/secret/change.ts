@@ -1,0 +1,61 @@
+/** `aether secret set|remove|reseal`. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Resealed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
+import type { Written } from "../../base/context/api.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { textOf } from "../../base/terminal/text-file.ts";
+import { withSecrets } from "./connection.ts";
+import { pathOf } from "./show.ts";
+import { readValue } from "./value.ts";
+
+const namedMax = 10;
+const resealMs = 300_000;
+
+export const set: Run = async (call, shell) => {
+  const [name, value] = [pathOf(call), await readValue(call, shell)];
+  return withSecrets(call, shell, async (api) => {
+    const body = { base64: value.toString("base64") };
+    const { index, changed } = await api.call<Written>("PUT", apiPaths.secrets.set(name), { body, idempotencyKey: randomUUID() });
+    const { revision, onChange } = await api.call<SecretShown>("GET", apiPaths.secrets.get(name));
+    const lines = changed
+      ? [`secret ${name} is set (revision ${revision})`, ...reactionLines(onChange)]
+      : [`secret ${name} has this value already`];
+    printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
+    return exit.done;
+  });
+};
+
+export const remove: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const name = pathOf(call);
+    const path = `${apiPaths.secrets.remove(name)}?force=${call.switched("force")}`;
+    const { index } = await api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() });
+    printResult(call, shell, { name, index }, `secret ${name} is removed`);
+    return exit.done;
+  });
+
+export const reseal: Run = async (call, shell) => {
+  const clusterSecret = textOf(await readValue(call, shell), "-", { what: "the cluster secret in" }).replace(/\r?\n$/, "");
+  return withSecrets(call, shell, async (api) => {
+    const body = { clusterSecret, clusterName: call.text("cluster-name") };
+    const answer = await api.call<Resealed>("POST", apiPaths.secrets.reseal, { body, timeoutMs: resealMs });
+    printResult(call, shell, answer, `${counted(answer.resealed.length, "secret")} resealed`);
+    if (answer.unreadable.length === 0) return exit.done;
+    const hint = "try another cluster secret or --cluster-name, or give each its value again: aether secret set NAME -";
+    throw new Failure(exit.failed, `still unreadable: ${some(answer.unreadable)}`, hint);
+  });
+};
+
+function reactionLines(onChange: SecretShown["onChange"]): readonly string[] {
+  const groups = Map.groupBy(Object.keys(onChange), (workload) => onChange[workload] ?? "none");
+  const what = (reaction: string): string =>
+    ({ restart: "restarting", none: "from the next start on" })[reaction] ?? `new files and ${reaction}`;
+  return [...groups].map(([reaction, workloads]) => `${what(reaction)}: ${some(workloads)}`);
+}
+
+const some = (names: readonly string[]): string =>
+  `${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? ` and ${names.length - namedMax} more` : ""}`;

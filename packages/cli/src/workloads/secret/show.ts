@@ -1,0 +1,49 @@
+/** `aether secret list|history`. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { SecretPath } from "@aether/core/internal/workloads/secret/events";
+import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { checked } from "../tenancy/change.ts";
+import { withSecrets } from "./connection.ts";
+import { unreadableWarning } from "./unreadable.ts";
+
+const columns: readonly Column<SecretListed>[] = [
+  { title: "NAME", cell: ({ name }) => name },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "REVISION", cell: ({ revision }) => String(revision), right: true, wide: true },
+  { title: "CHANGED (UTC)", cell: ({ changedAt }) => momentText(changedAt) },
+  { title: "BY", cell: ({ changedBy }) => changedBy, wide: true },
+  { title: "USED BY", cell: ({ usedBy }) => usedBy.map((user) => user.replace(/^workload /, "")).join(", ") || "-", long: "cut" },
+];
+
+const historyColumns: readonly Column<SecretShown["history"][number]>[] = [
+  { title: "REVISION", cell: ({ revision }) => String(revision), right: true },
+  { title: "TIME (UTC)", cell: ({ at }) => momentText(at) },
+  { title: "ACTION", cell: ({ action }) => action },
+  { title: "BY", cell: ({ by }) => by },
+];
+
+/** The message does not repeat it: it may be a value in the wrong place. */
+export const pathOf = (call: Invocation): string => checked(call, "the name", SecretPath, call.arg("name"));
+
+export const list: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const tenant = call.text("tenant");
+    const query = tenant === undefined ? "" : `?tenant=${encodeURIComponent(tenant)}`;
+    const answer = await api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list + query);
+    const table = renderTable(columns, answer.secrets, call.output === "wide", shell.columns).trimEnd();
+    printResult(call, shell, answer, answer.secrets.length === 0 ? "there is no secret; see: aether secret set --help" : table);
+    shell.err(unreadableWarning(answer.secrets));
+    return exit.done;
+  });
+
+export const history: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const secret = await api.call<SecretShown>("GET", apiPaths.secrets.get(pathOf(call)));
+    printResult(call, shell, secret, renderTable(historyColumns, secret.history, false, shell.columns).trimEnd());
+    return exit.done;
+  });

@@ -1,0 +1,22 @@
+/** Restored secrets that the cluster has no key for. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
+import type { Api } from "../../base/context/api.ts";
+import { counted } from "../../base/terminal/counted.ts";
+
+/** Lines for standard error; empty when all can be read. */
+export function unreadableWarning(secrets: readonly SecretListed[]): string {
+  const count = secrets.filter(({ state }) => state === "unreadable").length;
+  if (count === 0) return "";
+  return (
+    `warning: another cluster secret has sealed ${counted(count, "secret")}; workloads that need them cannot start\n` +
+    "set each again, or give that cluster secret: aether secret reseal @FILE\n"
+  );
+}
+
+/** After a restore. An older member has no secrets. */
+export const askForUnreadable = (api: Api): Promise<string> =>
+  api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list).then(
+    ({ secrets }) => unreadableWarning(secrets),
+    () => "",
+  );

@@ -1,0 +1,116 @@
+/** Auctions as the log has them, read and drawn. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { AuctionEvent, Bid, Tally } from "@aether/core/internal/workloads/auction/events";
+import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
+import type { Api, EntryAnswer } from "../../base/context/api.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Paint, Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { factLines, resourcesText } from "./spec-text.ts";
+
+type Decided = Exclude<AuctionEvent, { type: "AuctionClosed" }>;
+export type Auction = ReturnType<typeof auctionOf>;
+type NamedBid = ReturnType<typeof bidOf>;
+
+const barCells = 25;
+
+const bidOf = ([node, score, siblings, thermalMargin, neighbours, wear]: Bid) => ({
+  node,
+  score,
+  siblings,
+  thermalMargin,
+  neighbours,
+  wear,
+});
+export const isDecided = (event: { readonly type: string }): event is Decided =>
+  event.type === "AuctionWon" || event.type === "AuctionFailed";
+
+/** "web.0" of "web.0.5f3a9c1e". */
+export const instanceOf = (placement: string): string => placement.slice(0, placement.lastIndexOf("."));
+
+export function auctionOf({ index, at }: Pick<EntryAnswer, "index" | "at">, event: Decided) {
+  const { id: workload, n, formula, revision, resources, asked, others } = event;
+  const [placement, bids] = event.type === "AuctionWon" ? [event.placement, event.bids.map(bidOf)] : [null, []];
+  return {
+    id: `${index}-${n}`,
+    at,
+    workload,
+    revision,
+    formula,
+    resources,
+    asked,
+    placement,
+    winner: bids[0]?.node ?? null,
+    bids,
+    others,
+  };
+}
+
+export async function readAuction(api: Api, id: string): Promise<Auction> {
+  const entry = await api.call<EntryAnswer>("GET", apiPaths.log.auction(id));
+  return auctionOf(entry, entry.events[0] as Decided);
+}
+
+const talliesText = (others: readonly Tally[]): string => printable(others.map((tally) => tallyText(tally)).join("; "));
+
+/** In one line. */
+export function outcomeText({ id, placement, bids: [best, second], others }: Auction): string {
+  if (best === undefined || placement === null) return `no bid in auction ${id}: ${talliesText(others)}`;
+  const rival = second === undefined ? "no other bid" : `next: ${second.node} with ${second.score}`;
+  return `${instanceOf(placement)}: ${best.node} won auction ${id} with ${best.score} (${rival})`;
+}
+
+/** The first criterion, in the order of ranking, in which the two best bids differ. */
+export function verdictText([best, second]: readonly NamedBid[]): string {
+  if (best === undefined) return "no node bid";
+  if (second === undefined) return `${best.node} won with the only bid`;
+  if (best.siblings !== second.siblings)
+    return `${best.node} won by spread: ${counted(best.siblings, "instance")} there, ${second.siblings} at ${second.node}`;
+  if (best.score !== second.score) return `${best.node} won with the highest bid`;
+  const ties = [
+    ["thermalMargin", "its thermal margin"],
+    ["neighbours", "quieter neighbours in its chassis"],
+    ["wear", "its SSD wear"],
+  ] as const;
+  const by = ties.find(([field]) => best[field] !== second[field])?.[1] ?? "the hash of workload and node";
+  return `${best.node} won a tie with ${second.node} by ${by}`;
+}
+
+function bidColumns({ winner, bids }: Auction, paint: Paint): readonly Column<NamedBid>[] {
+  const bar = ({ node, score }: NamedBid): string => {
+    const full = Math.ceil((score * barCells) / 1_000);
+    return paint(node === winner ? "green" : "dim", "█".repeat(full)) + paint("dim", "░".repeat(barCells - full));
+  };
+  return [
+    { title: "NODE", cell: ({ node }) => node, long: "cut" },
+    { title: "BID", cell: ({ score }) => String(score), right: true },
+    { title: "", cell: bar },
+    {
+      title: "SPREAD",
+      cell: ({ siblings }) => String(siblings),
+      right: true,
+      wide: bids.every(({ siblings }) => siblings === 0),
+    },
+    {
+      title: "THERMAL",
+      cell: ({ thermalMargin }) => (thermalMargin === null ? "unknown" : `${thermalMargin} °C`),
+      right: true,
+      spare: 1,
+    },
+    { title: "NEIGHBOURS", cell: ({ neighbours }) => String(neighbours), right: true, spare: 2 },
+    { title: "WEAR", cell: ({ wear }) => (wear === null ? "unknown" : `${wear}%`), right: true, spare: 3 },
+  ];
+}
+
+export function renderAuction(auction: Auction, { paint, columns }: Pick<Shell, "paint" | "columns">): string {
+  const { id, at, workload, placement, revision, resources, asked, bids, others } = auction;
+  const facts = factLines({
+    auction: `${id}, ${momentText(at)}`,
+    for: `${placement === null ? workload : instanceOf(placement)}, revision ${revision}`,
+    asked: `${counted(asked, "node")}, for ${resourcesText(resources)}`,
+  });
+  const drawn = bids.length === 0 ? "" : `${renderTable(bidColumns(auction, paint), bids, false, columns)}\n`;
+  return [`${facts}\n${drawn}${verdictText(bids)}`, ...others.map((tally) => `  ${talliesText([tally])}`)].join("\n");
+}

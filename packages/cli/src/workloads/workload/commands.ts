@@ -1,0 +1,119 @@
+/** `aether run`, `aether workload …` and `aether workload auction …`, as data. */
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { stale } from "../../base/terminal/stale.ts";
+
+const workload = { name: "workload", about: "its name", completion: "workload" } as const;
+const topKeys = ["cpu", "memory", "disk", "restarts", "name"];
+const following = [detach, timeout("how long to follow without progress (10m; a job: to its end)")];
+
+const verb = (name: string, summary: string): CommandSpec => ({
+  path: ["workload", name],
+  summary,
+  examples: [{ line: ["aether", "workload", name, "web"].join(" "), about: "" }],
+  args: [workload],
+  flags: following,
+  outputs: tableAndJson,
+  load: () => import("./change.ts"),
+});
+
+export const workloadCommands: readonly CommandSpec[] = [
+  {
+    path: ["run"],
+    summary: "Run or update the workload that a TOML file describes",
+    about:
+      "Nodes bid for each instance, and the best bid wins. The last line printed is\n" +
+      "the workload's address. Exit code 1: it crashes. 5: it waits for a node.\n" +
+      "docs/workload-toml.md has every key. A small file:\n\n" +
+      '  name = "web"\n  command = "exec python3 -m http.server $PORT"\n  memory = "128MiB"\n  [[ports]]\n  name = "http"',
+    examples: [
+      { line: "aether run web.toml", about: "and follow it until it is ready" },
+      { line: "aether run web.toml --dry-run", about: "check the file; show what changes" },
+      { line: "aether run web.toml --name web-test", about: "a second copy" },
+    ],
+    args: [{ name: "file", about: "the workload file; - for standard input", completion: "file" }],
+    flags: [
+      { name: "name", kind: "text", placeholder: "NAME", about: "instead of the name in the file" },
+      { name: "dry-run", kind: "switch", about: "upload and change nothing" },
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./run.ts"),
+  },
+  {
+    path: ["workload", "top"],
+    summary: "Show the CPU, memory, disk and restarts of each instance",
+    about: "CPU is in cores. For the nodes' own load: aether node top.",
+    examples: [
+      { line: "aether workload top --watch", about: "the busiest first" },
+      { line: "aether workload top web", about: "one workload, service or application" },
+      { line: "aether workload top --node n3 --sort memory", about: "what fills a node" },
+    ],
+    args: [{ ...workload, about: "only this workload, service or application", optional: true }],
+    flags: [
+      { name: "node", kind: "text", placeholder: "NODE", about: "only the instances there", completion: "node" },
+      { name: "sort", kind: "text", placeholder: "KEY", about: `${topKeys.join(", ")} (cpu)`, completion: topKeys },
+      { name: "watch", short: "w", kind: "switch", about: "refresh every 2 s, until Ctrl-C" },
+    ],
+    outputs: allOutputs,
+    load: () => import("./top.ts"),
+  },
+  {
+    path: ["workload", "list"],
+    summary: "Show the workloads and their state",
+    examples: [
+      { line: "aether workload list", about: "" },
+      { line: "aether workload list --watch", about: "until Ctrl-C" },
+    ],
+    args: [],
+    flags: [
+      { name: "watch", short: "w", kind: "switch", about: "keep showing changes" },
+      { name: "removed", kind: "switch", about: "also those that can be recovered" },
+      { name: "tenant", kind: "text", placeholder: "NAME", about: "only this tenant's" },
+      stale,
+    ],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    ...verb("show", "Show a workload, what its instances use, and why it waits"),
+    flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],
+    outputs: allOutputs,
+    load: () => import("./show.ts"),
+  },
+  verb("stop", "Stop all instances; the spec and volumes stay"),
+  verb("start", "Start a stopped workload, or run a finished one again"),
+  verb("restart", "Restart the instances in place, or run a scheduled job now"),
+  {
+    ...verb("remove", "Stop a workload and take it off the list"),
+    args: [{ ...workload, about: "one or more names", many: true }],
+    about: "It can be recovered for 7 days, and for as long as it has volumes.",
+    flags: [
+      { name: "purge", kind: "switch", about: "forget it for good" },
+      { name: "volumes", kind: "switch", about: "delete its volumes too; asks first" },
+      { name: "yes", short: "y", kind: "switch", about: "do not ask before --volumes deletes data" },
+      ...following,
+    ],
+    load: () => import("./remove.ts"),
+  },
+  { ...verb("recover", "Bring a removed workload back, stopped"), flags: [] },
+  {
+    ...verb("history", "Show a workload's changes, auctions, crashes and shells"),
+    flags: [
+      { name: "limit", aliases: ["last"], kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" },
+    ],
+    load: () => import("./history.ts"),
+  },
+  {
+    path: ["workload", "auction", "show"],
+    summary: "Draw the bids of an auction, and say why the winner won",
+    examples: [
+      { line: "aether workload auction show web", about: "the workload's newest auction" },
+      { line: "aether workload auction show 812-3", about: "one from its history" },
+    ],
+    args: [{ name: "auction", about: "its ID, a workload, or an instance such as web.0", completion: "workload" }],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./auction-show.ts"),
+  },
+];

@@ -1,0 +1,130 @@
+/** Follows a workload until it is ready or has stopped. A change of leader on the way is waited out. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { isOutage } from "../../base/context/https-api.ts";
+import type { Api, Written } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { reasonsText, statusText } from "../../base/placement/text.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import { outcomeText, readAuction } from "./auction.ts";
+import { conclude, isListening } from "./conclusion.ts";
+import { isCurrent, outcomeOf } from "./outcome.ts";
+
+const patienceMs = 600_000;
+const listenMs = 10_000;
+/** So many placements get lines of their own. */
+const toldMax = 10;
+
+/** Prints the result, or throws a Failure that says why it does not run. */
+export async function followStart(
+  connection: Connection,
+  name: string,
+  written: Written,
+  call: Invocation,
+  shell: Shell,
+): Promise<void> {
+  const { api } = connection;
+  const first = await readWorkload(api, name);
+  if (call.switched("detach")) return printResult(call, shell, first, `${name} is accepted; see: aether workload show ${name}`);
+  const restartsBefore = new Map(written.changed ? first.instances.map(({ placement, restarts }) => [placement, restarts]) : []);
+  const isTimed = call.duration("timeout") !== undefined;
+  const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore, isTimed };
+  const news = narrator(api, written.index);
+  let [seen, since, mostReady] = ["", 0, 0];
+  const last = await watch({ api, name, call, shell }, "ready", async (workload, tell) => {
+    for (const line of await news(workload)) tell(line);
+    const outcome = outcomeOf(workload, start);
+    const sign = `${outcome.is} ${workload.instances.reduce((sum, { restarts }) => sum + restarts, 0)}`;
+    if (sign !== seen) [seen, since] = [sign, performance.now()];
+    const heldMs = performance.now() - since;
+    if (heldMs >= outcome.holdMs && !(isTimed && outcome.is === "waiting")) {
+      if (outcome.is !== "ready" || (await isListening(workload))) return { ready: workload };
+      if (heldMs >= listenMs) {
+        tell(`note: ${workload.address} does not answer from here; see: aether logs ${name}`);
+        return { ready: workload };
+      }
+    }
+    const isJob = workload.type === "job";
+    const ready = workload.instances.filter(
+      (one) => isCurrent(one, workload) && (isJob ? one.state === "succeeded" : one.ready),
+    ).length;
+    const advanced = ready > mostReady || (isJob && !isTimed);
+    mostReady = Math.max(mostReady, ready);
+    const earlier = workload.instances.filter((one) => one.ready && !isCurrent(one, workload)).length;
+    const serving = earlier === 0 ? "" : `, and ${earlier} from before`;
+    const why = outcome.is === "waiting" && workload.waiting !== null ? `; ${reasonsText(workload.waiting)}` : "";
+    return { waiting: `${name}: ${ready} of ${workload.desired} ${isJob ? "done" : "ready"}${serving}${why}`, advanced };
+  });
+  await conclude(connection, last, outcomeOf(last, start), call, shell);
+}
+
+/** It does not wait for lost nodes. */
+export async function followStop(watched: Watched, goal: "stopped" | "purged" = "stopped"): Promise<void> {
+  const { name } = watched;
+  await watch(watched, goal, ({ instances, volumes }, tell) => {
+    const left = instances.filter(({ state }) => !["succeeded", "failed", "unknown"].includes(state));
+    if (left.length > 0) return { waiting: `${name}: ${counted(left.length, "instance")} to stop` };
+    const lost = new Set(instances.filter(({ state }) => state === "unknown").map(({ node }) => node));
+    const deleting = volumes.find((volume) => volume.deleting && !lost.has(volume.node));
+    if (deleting !== undefined) return { waiting: `${name}: ${deleting.node} deletes the volume ${deleting.id}` };
+    for (const node of lost) tell(`note: ${node} is lost; ${name} may run there until it returns`);
+    return goal === "purged" && lost.size === 0 ? { waiting: `${name} is being purged` } : { ready: null };
+  }).catch((error: unknown) => {
+    // It has been purged.
+    if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
+  });
+}
+
+interface Watched {
+  readonly api: Api;
+  readonly name: string;
+  readonly call: Invocation;
+  readonly shell: Shell;
+}
+type Judge<A> = (workload: WorkloadShown, tell: (line: string) => void) => Probed<A> | Promise<Probed<A>>;
+
+export function watch<A>({ api, name, call, shell }: Watched, goal: string, judge: Judge<A>): Promise<A> {
+  const [progress, began] = [follow(shell), performance.now()];
+  const waiting = {
+    what: `${name} is ${goal}`,
+    withinMs: call.duration("timeout") ?? patienceMs,
+    hint: `it goes on without you: aether workload show ${name}`,
+    say: (text: string) => progress.say(text),
+  };
+  return waitFor(waiting, async () => {
+    // What takes long is asked for less often.
+    await sleep(Math.min(1_000, (performance.now() - began) / 20));
+    try {
+      return await judge(await readWorkload(api, name), progress.tell);
+    } catch (error) {
+      if (isOutage(error)) return { waiting: error.message };
+      throw error;
+    }
+  }).finally(() => progress.end());
+}
+
+/** Gives a line for each auction after `index`, and for each change of an instance. */
+function narrator(api: Api, index: number): (workload: WorkloadShown) => Promise<readonly string[]> {
+  const told = new Map<string, string>();
+  return async (workload) => {
+    const lines: string[] = [];
+    const isNew = (auction: string): boolean => Number.parseInt(auction, 10) > index;
+    for (const instance of [...workload.earlier.filter(({ auction }) => isNew(auction)), ...workload.instances]) {
+      const { placement, name, node, auction } = instance;
+      if (!told.has(placement) && (told.size === toldMax || !isCurrent(instance, workload))) continue;
+      const won = !told.has(placement) && isNew(auction) ? await orNull(readAuction(api, auction)) : null;
+      if (won !== null) lines.push(outcomeText(won));
+      const status = statusText(instance);
+      if (status !== told.get(placement) && instance.state !== "placed") lines.push(`${name} on ${node}: ${status}`);
+      told.set(placement, status);
+    }
+    return lines;
+  };
+}

@@ -1,0 +1,68 @@
+/** A workload's events in words. Bookkeeping gets no line. */
+import type { AccessEvent } from "@aether/core/internal/workloads/exec/events";
+import type { AuctionEvent } from "@aether/core/internal/workloads/auction/events";
+import type { PlacementEvent } from "@aether/core/internal/workloads/placement/events";
+import type { WorkloadEvent } from "@aether/core/internal/workloads/workload/events";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { EntryAnswer } from "../../base/context/api.ts";
+import { fenceStepText } from "../../base/history/fence-text.ts";
+import { renderSteps, type Step } from "../../base/history/steps-table.ts";
+import { statusText } from "../../base/placement/text.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { auctionOf, instanceOf, isDecided, outcomeText } from "./auction.ts";
+import { changedFields } from "./spec-text.ts";
+
+type Event =
+  | WorkloadEvent
+  | AuctionEvent
+  | PlacementEvent
+  | AccessEvent
+  | { readonly type: "RestoreApplied"; readonly v: number; readonly id: string };
+
+const orders: Partial<Record<Event["type"], string>> = {
+  WorkloadStarted: "started",
+  WorkloadStopped: "stopped",
+  WorkloadRestarted: "restarted",
+  WorkloadRemoved: "removed",
+  WorkloadRecovered: "recovered",
+  WorkloadPurgeOrdered: "purged",
+  RestoreApplied: "changed by a restore,",
+  PlacementMoveRequested: "an instance was told to move",
+  PlacementRetired: "an instance was started again",
+};
+
+export function renderHistory(entries: readonly EntryAnswer[], room: number): string {
+  const rows: Step[] = [];
+  let spec: WorkloadSpec | undefined;
+  for (const entry of entries) {
+    for (const event of entry.events as readonly Event[]) {
+      const step = fenceStepText(event, entry);
+      const text = step === undefined ? textOf(event, entry, spec) : `fence of ${event.id}: ${step}`;
+      if (text !== undefined && (text !== rows.at(-1)?.text || event.type !== "PlacementReported")) rows.push({ entry, text });
+      if (event.type === "WorkloadDeclared") ({ spec } = event);
+      if (event.type === "WorkloadPurged" || event.type === "RestoreApplied") spec = undefined;
+    }
+  }
+  return renderSteps(rows, room);
+}
+
+function textOf(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
+  const [actor, instance] = [entry.actor.replace(/^(?:operator|agent):/, ""), instanceOf(event.id)];
+  if (isDecided(event)) return outcomeText(auctionOf(entry, event));
+  if (event.type === "WorkloadDeclared")
+    return before ? `updated by ${actor}: ${changedFields(before, event.spec).join(", ")}` : `declared by ${actor}`;
+  if (event.type === "WorkloadRunDue") return `the run of ${momentText(event.dueAt)} is due`;
+  if (event.type === "WorkloadRunEnded") return `the run has ${event.outcome}`;
+  if (event.type === "PlacementReported")
+    return `${instance} on ${actor}: ${statusText({ ...event.state, state: event.state.phase })}`;
+  if (event.type === "PlacementStopOrdered")
+    return `${instance} is to stop: ${event.reason}${event.by === undefined ? "" : ` by ${event.by}`}`;
+  if (event.type === "PlacementAbandoned") {
+    const why = event.because === undefined ? "its node is gone or cut off" : `${actor} confirms its box off: ${event.because}`;
+    return `${instance} is abandoned: ${why}`;
+  }
+  if (event.type === "PlacementFenced") return `${instance} has ended: its node is proven off`;
+  if (event.type === "AccessOpened")
+    return `${`${event.kind} ${event.target}`.trim()} in ${instanceOf(event.placement)} on ${event.node}, by ${event.by} from ${event.address}`;
+  return event.type in orders ? `${orders[event.type]} by ${actor}` : undefined;
+}

@@ -1,0 +1,63 @@
+/** Turns the paths, names and tags of a workload file into digests. */
+import { basename } from "node:path";
+import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
+import { kindOf, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
+import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
+import { readProcessors } from "../artifact/processors.ts";
+import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { requireLevel } from "../../base/context/require-level.ts";
+import { ownTenant } from "../../base/pki/person.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export async function pinnedSpec(
+  { file, sources }: ParsedWorkload,
+  connection: Connection,
+  shell: Shell,
+  uploads: boolean,
+): Promise<WorkloadSpec> {
+  const pinFile = async (path: string) =>
+    uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
+  const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
+  const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
+    if (from === "file") return key === "artifact" ? withRunnable(file, text, processors, pinFile) : pinFile(text);
+    if (from === "registry") return { reference: await (await import("../registry/pin-image.ts")).pinImage(text, shell.env) };
+    return resolveArtifact(connection, text).catch((error: unknown) => {
+      if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
+      const other =
+        kindOf(file) === "container" ? `for Docker Hub's image, write docker.io/library/${text}` : "no file has that name either";
+      throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
+    });
+  };
+  const pinned: Pinned = {};
+  // Uploads take longest, so a wrong name is found before them.
+  for (const source of sources.toSorted((a, b) => Number(a.from === "file") - Number(b.from === "file")))
+    Object.assign(pinned, { [source.key]: await pin(source) });
+  const tenant = await ownTenant(connection.context);
+  const spec = toSpec(file, pinned);
+  if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
+  await requireLevel(connection.api, 6, ...level6Keys(spec));
+  return { ...(tenant !== undefined && { tenant }), ...spec };
+}
+
+/** What a dry run can tell of a local artifact without a cluster. */
+export async function checkLocalArtifact({ file, sources }: ParsedWorkload): Promise<void> {
+  const path = sources.find(({ key, from }) => key === "artifact" && from === "file")?.text;
+  if (path !== undefined)
+    await withRunnable(
+      file,
+      path,
+      async () => null,
+      async () => undefined,
+    );
+}
+
+const withRunnable = <T>(file: ParsedWorkload["file"], path: string, processors: Processors, use: (path: string) => Promise<T>) =>
+  withFileOf(path, async (packed) => {
+    await expectRunnable(toSpec(file, { artifact: { digest: "", name: basename(packed) } }).template, packed, processors);
+    return use(packed);
+  });

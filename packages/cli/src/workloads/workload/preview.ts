@@ -1,0 +1,73 @@
+/** What a dry run says would run. */
+import { durationText } from "@aether/core/internal/config/backup-settings";
+import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { checksOf, type Check } from "@aether/core/internal/workloads/spec/checks";
+import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { momentText } from "../../base/terminal/moment.ts";
+import { commandText, factLines, specFacts } from "./spec-text.ts";
+
+/** Without `artifact` and `image`, which only a cluster or a registry can pin. `sources` has them as the file names them. */
+export interface Unpinned {
+  readonly spec: WorkloadSpec;
+  readonly sources: Readonly<Record<string, string>>;
+}
+
+export function unpinned({ file, sources }: ParsedWorkload): Unpinned {
+  return { spec: toSpec(file, {}), sources: Object.fromEntries(sources.map(({ key, text }) => [key, text])) };
+}
+
+const valueCharsMax = 100;
+
+/** `more` is laid over the facts of the spec. Secrets stay references. */
+export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, string>> = {}, now = Date.now()): string {
+  const { template, schedule, backup } = spec;
+  const next = schedule && nextDueTime(schedule, now);
+  const facts = {
+    instances: spec.type === "daemon" ? "one on each matching node" : String(spec.replicas),
+    ...specFacts(spec),
+    "next run": next == null ? "" : `${momentText(next)} UTC`,
+    before: spec.before?.join(", "),
+    uses: template.uses?.join(", "),
+    ...more,
+  };
+  const lists = {
+    variables: Object.entries(template.environment).map(([name, text]) => `${name}=${shortened(text)}`),
+    files: template.files.map(({ path, mode }) => `${path}, mode ${mode.toString(8).padStart(3, "0")}`),
+    ports: portLines(spec),
+    volumes: template.volumes.map(
+      ({ name, path, sizeBytes, driver }) => `${name} at ${path}, ${bytesText(sizeBytes)}, ${driver}`,
+    ),
+    mounts: template.mounts.map(({ source, path, readOnly }) => `${source} at ${path}${readOnly ? ", read-only" : ""}`),
+    backup: backup?.schedule === undefined ? [] : [`${backup.schedule.cron} (${backup.schedule.timeZone})`],
+    ...Object.fromEntries(checksOf(template).map(([kind, check]) => [kind, [checkText(check)]])),
+  };
+  const listed = Object.entries(lists).flatMap(([key, lines]) =>
+    lines.map((line, at) => factLines({ [at === 0 ? key : ""]: line })),
+  );
+  return factLines(facts) + listed.join("");
+}
+
+const shortened = (text: string): string =>
+  text.length > valueCharsMax ? `${text.slice(0, valueCharsMax).toWellFormed()}…` : text;
+
+function portLines({ type, template: { ports } }: WorkloadSpec): readonly string[] {
+  const lasting = lastingPorts(ports);
+  const line = ({ name, protocol, host, to }: Template["ports"][number], at: number) => [
+    `${name}: ${protocol}`,
+    `${host ?? "any port"} on the node`,
+    to === undefined ? [] : `${to} inside`,
+    type === "job" ? [] : `${lasting[at]} at the service's address`,
+  ];
+  return ports.map((port, at) => line(port, at).flat().join(", "));
+}
+
+function checkText({ type, command = [], port, path, headers = {}, intervalMs, timeoutMs, graceMs, failures }: Check): string {
+  const what = { exec: commandText(command), tcp: `connect to port ${port}`, http: `GET ${path} on port ${port}` }[type];
+  const sent = Object.keys(headers).length === 0 ? "" : ` with ${Object.keys(headers).join(", ")}`;
+  const times = `every ${durationText(intervalMs)}, timeout ${durationText(timeoutMs)}, grace ${graceMs === 0 ? "0s" : durationText(graceMs)}`;
+  return `${what}${sent}; ${times}, failures ${failures}`;
+}

@@ -1,0 +1,40 @@
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Api } from "../../base/context/api.ts";
+import { readWorkload } from "../../base/placement/read.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { askWorkload } from "./change.ts";
+import { followStop } from "./follow.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+/** `aether workload remove NAME…`. With `-o json`, one line for each. */
+export const run: Run = async (call, shell) => {
+  const names = [...new Set(call.texts("workload"))];
+  // A misspelt name stops the command before it has removed anything.
+  if (names.length > 1) for (const name of names) await withWorkloads(call, shell, ({ api }) => readWorkload(api, name), name);
+  for (const name of names) await withWorkloads(call, shell, ({ api }) => remove(api, name, call, shell), name);
+  return exit.done;
+};
+
+async function remove(api: Api, name: string, call: Invocation, shell: Shell): Promise<void> {
+  const purge = call.switched("purge");
+  const held = (await readWorkload(api, name)).volumes;
+  const volumes = call.switched("volumes") && held.length > 0;
+  const count = counted(held.length, "volume");
+  if (volumes) await confirmByName(shell, `this deletes the data in ${count} of ${name} for good`, name, call.switched("yes"));
+  const { index } = await askWorkload(api, name, "remove", { purge, volumes });
+  if (volumes && !purge) {
+    await followStop({ api, name, call, shell });
+    for (const { id } of held) await api.call("DELETE", apiPaths.workloads.deleteVolume(id));
+  }
+  if (!call.switched("detach")) await followStop({ api, name, call, shell }, purge ? "purged" : "stopped");
+  const lines = [
+    purge ? `${name} is removed for good` : `${name} is removed; to undo it: aether workload recover ${name}`,
+    held.length === 0 || volumes ? [] : `it keeps ${count}; to delete the data: aether workload remove ${name} --volumes`,
+  ];
+  printResult(call, shell, { name, state: "removed", purged: purge, index }, lines.flat().join("\n"));
+}

@@ -1,0 +1,68 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
+import type { Written } from "../../base/context/api.ts";
+import { readContexts } from "../../base/context/contexts.ts";
+import { readWorkload } from "../../base/placement/read.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { askWorkload } from "./change.ts";
+import { readWorkloadFile } from "./file.ts";
+import { followStart } from "./follow.ts";
+import { checkLocalArtifact, pinnedSpec } from "./pin.ts";
+import { previewText, unpinned } from "./preview.ts";
+import { changedFields } from "./spec-text.ts";
+import { warn, warnOfUnknownNames } from "./warnings.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+/** `aether run FILE`. */
+export const run: Run = async (call, shell) => {
+  const parsed = await readWorkloadFile(call.arg("file"), call.text("name"), shell.env);
+  warn(shell, parsed.warnings);
+  await (call.switched("dry-run") ? dryRun : declare)(parsed, call, shell);
+  return exit.done;
+};
+
+const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> =>
+  withWorkloads(call, shell, async (connection) => {
+    const [{ api }, { name }] = [connection, parsed];
+    const spec = await pinnedSpec(parsed, connection, shell, true);
+    await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
+    let written = await api.call<Written>("PUT", apiPaths.workloads.declare(name), {
+      body: { spec },
+      idempotencyKey: randomUUID(),
+    });
+    if (!written.changed && spec.schedule === undefined) {
+      const { state } = await readWorkload(api, name);
+      if (state === "succeeded" || state === "failed" || state === "degraded") written = await askWorkload(api, name, "start");
+    }
+    if (!written.changed) shell.err(`${name} is unchanged\n`);
+    await followStart(connection, name, written, call, shell);
+  });
+
+/** Without a cluster it checks the file alone. */
+async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> {
+  const { name, warnings = [] } = parsed;
+  if ((await readContexts(shell.home)).contexts.length === 0) {
+    await checkLocalArtifact(parsed);
+    const { spec, sources } = unpinned(parsed);
+    const words = `${previewText(spec, sources)}\nthe file of ${name} is valid; there is no cluster to compare it with`;
+    return printResult(call, shell, { name, spec, sources, warnings }, words);
+  }
+  await withWorkloads(call, shell, async (connection) => {
+    const spec = await pinnedSpec(parsed, connection, shell, false);
+    const unknown = await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
+    const before = await readWorkload(connection.api, name).catch((error: unknown) => {
+      if (error instanceof Failure && error.reason === "not_found" && !error.message.startsWith("there is nothing at "))
+        return null;
+      throw error;
+    });
+    const changes = before === null ? [] : changedFields(before.spec, spec);
+    const update =
+      changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
+    const words = `${previewText(spec)}\n${name} ${before === null ? "would be created" : update}`;
+    printResult(call, shell, { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown] }, words);
+  });
+}

@@ -1,0 +1,108 @@
+import { isDeepStrictEqual } from "node:util";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { isTiedToNode } from "@aether/core/internal/workloads/spec/lease";
+import { readTarget } from "../exec/instances.ts";
+import type { Api } from "../../base/context/api.ts";
+import { poll } from "../../base/context/poll.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { causeText, instanceColumns, reasonsText, statusText } from "../../base/placement/text.ts";
+import { readUsage, usageColumns } from "../../base/placement/usage.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { clearScreen } from "../../base/terminal/screen.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { factLines, specFacts } from "./spec-text.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+const earlierShown = 3;
+
+/** `aether workload show NAME`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const isRedrawn = call.switched("watch") && shell.outIsTerminal && call.output !== "json";
+    const { name } = await readTarget(api, call.arg("workload"), shell);
+    for await (const { now, before } of poll(shell, () => readWorkload(api, name))) {
+      // Figures change all the time, and are no reason for another block of lines.
+      if (!isRedrawn && isDeepStrictEqual(now, before)) continue;
+      const measured = await withUsage(api, now);
+      const text = call.output === "json" ? `${JSON.stringify(measured)}\n` : render(measured, shell, call.output === "wide");
+      shell.out(isRedrawn ? clearScreen + text : before === undefined || call.output === "json" ? text : `\n${text}`);
+      if (!call.switched("watch")) break;
+    }
+    return exit.done;
+  });
+
+/** A cluster of an earlier release has no figures. */
+async function withUsage(api: Api, workload: WorkloadShown) {
+  const runs = workload.instances.some(({ state }) => state === "running");
+  const rows = runs ? await orNull(readUsage(api, { workload: workload.name })) : null;
+  const usages = new Map(rows?.map(({ placement, usage }) => [placement, usage]));
+  return { ...workload, instances: workload.instances.map((one) => ({ ...one, usage: usages.get(one.placement) ?? null })) };
+}
+
+const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
+  { title: "VOLUME", cell: ({ id, deleting }) => (deleting ? `${id} (being deleted)` : id), long: "cut" },
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "DRIVER", cell: ({ driver }) => driver },
+  { title: "SIZE", cell: ({ sizeBytes }) => bytesText(sizeBytes), right: true },
+];
+
+const overdueText = ", overdue: the run before has not ended";
+
+function cutOffText({ name, spec, instances }: WorkloadShown): string {
+  const isBound = spec.template.stay === true || spec.type === "daemon" || isTiedToNode(spec.template);
+  const texts = {
+    stop: "stops with its node's lease",
+    run: isBound ? "runs on" : "runs on, and moves only when a power switch or a person has proven its node off",
+  };
+  const groups = Map.groupBy(instances, ({ whenCutOff: now, whenCutOffAfterRestart: next }) =>
+    now === undefined ? "" : `${texts[now]}${next === undefined ? "" : ` (to make it ${next}: aether workload restart ${name})`}`,
+  );
+  groups.delete("");
+  return Array.from(groups, ([text, all]) =>
+    groups.size === 1 ? text : `${all.map((one) => one.name).join(", ")}: ${text}`,
+  ).join("; ");
+}
+
+function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, wide: boolean): string {
+  const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
+  const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
+  const facts = factLines({
+    workload: name,
+    state: workload.type === "job" || desired === 0 ? state : `${state}, ${ready} of ${desired} ready`,
+    ...(waiting && { waiting: reasonsText(waiting), retry: waiting.retry }),
+    "last run": state === "scheduled" ? (workload.outcome ?? "") : "",
+    "next run": nextRunAt === null ? "" : `${momentText(nextRunAt)} UTC${workload.overdueSince === undefined ? "" : overdueText}`,
+    revision: String(workload.revision),
+    ...specFacts(workload.spec),
+    "if cut off": cutOffText(workload),
+  });
+  const notes = [
+    ...instances.filter((one) => causeText(one) !== "").map((one) => `${one.name} on ${one.node}: ${statusText(one)}\n`),
+    ...earlier
+      .slice(0, earlierShown)
+      .map((one) => `earlier: ${one.name} on ${one.node}, ${momentText(one.since)}, ${statusText(one)}\n`),
+    unenforced.length === 0 ? "" : `limits that a node reserves but cannot enforce: ${unenforced.join(", ")}\n`,
+  ];
+  const table = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string =>
+    rows.length === 0 ? "" : renderTable(columns, rows, wide, shell.columns);
+  const usageTable: readonly Column<(typeof instances)[number]>[] = [
+    { title: "USED BY", cell: (one) => one.name, long: "cut" },
+    ...usageColumns,
+  ];
+  return [
+    facts,
+    table(instanceColumns(shell.paint), instances),
+    table(
+      usageTable,
+      instances.filter(({ usage }) => usage !== null),
+    ),
+    table(volumeColumns, volumes),
+    notes.join(""),
+  ]
+    .filter((part) => part !== "")
+    .join("\n");
+}

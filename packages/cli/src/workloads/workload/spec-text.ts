@@ -1,0 +1,61 @@
+/** A spec in words. */
+import { durationText } from "@aether/core/internal/config/backup-settings";
+import { isDeepStrictEqual } from "node:util";
+import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { limitsText } from "../../base/nodes/profile.ts";
+import { printable } from "../../base/terminal/printable.ts";
+
+type Facts = Readonly<Record<string, string | undefined>>;
+
+/** An empty value has no line. */
+export const factLines = (facts: Facts): string =>
+  Object.entries(facts)
+    .map(([key, value = ""]) => (value === "" ? "" : `${key.padEnd(11)}${printable(value)}\n`))
+    .join("");
+
+export const resourcesText = ({ diskBytes, ...others }: Amounts): string =>
+  limitsText({ ...others, ...(diskBytes > 0 && { diskBytes }) });
+
+const pairs = (labels: WorkloadSpec["labels"], sign = "="): string[] => Object.entries(labels).map((pair) => pair.join(sign));
+const fileText = (file: Template["image"]): string | undefined =>
+  file && ("reference" in file ? file.reference : `${file.name} (${file.digest.slice(0, 19)})`);
+
+export const commandText = (words: readonly string[]): string =>
+  words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" ");
+
+export function specFacts({ type, schedule, tenant, labels, priority, spread, constraints, template }: WorkloadSpec): Facts {
+  const placing = [
+    `pool ${constraints.pool}`,
+    constraints.classes.length === 0 ? [] : `class ${constraints.classes.join(" or ")}`,
+    constraints.nodes.length === 0 ? [] : `node ${constraints.nodes.join(" or ")}`,
+    pairs(constraints.labels),
+    pairs(constraints.notLabels, "!="),
+    spread === undefined ? [] : `spread ${spread.strict ? "strictly " : ""}by ${spread.by}`,
+    `priority ${priority}`,
+  ];
+  return {
+    type: [type, template.kind, template.vm?.engine ?? [], template.singleton ? "singleton" : [], template.stay ? "stays" : []]
+      .flat()
+      .join(", "),
+    schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
+    timeout: template.timeoutMs === undefined ? undefined : durationText(template.timeoutMs),
+    image: fileText(template.image),
+    artifact: template.unpack ? `${fileText(template.artifact)}, unpacked` : fileText(template.artifact),
+    init: template.init && commandText(template.init.command),
+    command: commandText(template.command),
+    user: template.user,
+    resources: resourcesText(template.resources),
+    placing: placing.flat().join(", "),
+    tenant,
+    labels: pairs(labels).join(", "),
+  };
+}
+
+const fieldsOf = ({ template, ...others }: WorkloadSpec): Record<string, unknown> => ({ ...others, ...template });
+
+export function changedFields(before: WorkloadSpec, after: WorkloadSpec): readonly string[] {
+  const [old, now] = [fieldsOf(before), fieldsOf(after)];
+  return Object.keys({ ...old, ...now }).filter((field) => !isDeepStrictEqual(old[field], now[field]));
+}

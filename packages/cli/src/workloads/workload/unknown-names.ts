@@ -1,0 +1,77 @@
+/** Secrets and services that a file names, and that the cluster lacks. They may come later, so this only warns. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { nearest } from "@aether/core/internal/kernel/nearest";
+import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
+import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
+import type { ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
+import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { Api } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { orNull } from "../../base/placement/read.ts";
+
+export interface Named {
+  readonly name: string;
+  readonly spec: WorkloadSpec;
+}
+
+/** `all`: what one file declares. `ownTenant`: the caller's. What cannot be read gives no warning. */
+export async function unknownNames(
+  api: Api,
+  all: readonly Named[],
+  tenant?: string,
+  ownTenant?: string,
+): Promise<readonly string[]> {
+  return (await Promise.all([unknownSecrets(api, all, tenant, ownTenant), unknownServices(api, all, tenant)])).flat();
+}
+
+async function unknownSecrets(api: Api, all: readonly Named[], tenant?: string, ownTenant?: string): Promise<readonly string[]> {
+  const ofBackup = ({ backup }: WorkloadSpec) =>
+    referencesIn(Object.values(backup?.repository ?? {}), tenant).map(({ path }) => path);
+  const wanted = new Set(all.flatMap(({ spec }) => [...secretPathsOf(spec.template, tenant), ...ofBackup(spec)]));
+  if (wanted.size === 0) return [];
+  const [listed, declared] = await Promise.all([
+    orNull(api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list)),
+    orNull(api.call<{ readonly stores: readonly StoreShown[] }>("GET", apiPaths.secretStores.list)),
+  ]);
+  if (listed === null) return [];
+  const known = listed.secrets.map(({ name }) => inTenant(name, ownTenant));
+  const isInStore = (path: string): boolean => declared?.stores.some(({ prefix }) => path.startsWith(prefix)) === true;
+  const folder = inTenant("", tenant);
+  const written = known.filter((path) => path.startsWith(folder)).map((path) => path.slice(folder.length));
+  return [...wanted]
+    .filter((path) => !known.includes(path) && !isInStore(path))
+    .map((path) => {
+      const near = nearest(path.slice(folder.length), written);
+      const name = path.slice(inTenant("", ownTenant).length);
+      // A tenant's people cannot list the stores.
+      const where = declared === null ? "a secret store or a node's file" : "a node's file";
+      const hint = near === undefined ? `unless ${where} has it: aether secret set ${name} -` : `did you mean ${near}?`;
+      return `the cluster has no secret ${name}; ${hint}`;
+    });
+}
+
+async function unknownServices(api: Api, all: readonly Named[], tenant?: string): Promise<readonly string[]> {
+  const own = all.filter(({ spec }) => spec.type !== "job" && spec.template.ports.length > 0).map(({ name }) => name);
+  const wanted = all.flatMap(({ name: user, spec }) =>
+    (spec.template.uses ?? []).flatMap((used) => (own.includes(used) ? [] : { user, used })),
+  );
+  if (wanted.length === 0) return [];
+  const list = <T extends { readonly name: string }>(path: string) =>
+    orNull(allItems<T>(api, { path, name: "services", idOf: ({ name }) => name }));
+  const [workloads, released] = await Promise.all([
+    list<ServiceSummary>(apiPaths.services.list),
+    list<ServiceShown>(apiPaths.applications.list),
+  ]);
+  if (workloads === null) return [];
+  const visible = [...(released?.items ?? []), ...workloads.items].filter((one) => tenant === undefined || one.tenant === tenant);
+  const known = [...own, ...visible.map(({ name }) => name)];
+  return wanted
+    .filter(({ used }) => !known.includes(used))
+    .map(({ user, used }) => {
+      if (all.some(({ name }) => name === used)) return `${user} uses ${used}, which is a job or has no ports`;
+      const near = nearest(used, known);
+      return `${user} uses ${used}, and there is no such service; ${near === undefined ? "see: aether service list" : `did you mean ${near}?`}`;
+    });
+}

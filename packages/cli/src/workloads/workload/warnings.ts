@@ -1,0 +1,21 @@
+import type { Connection } from "../../base/context/connection.ts";
+import { ownTenant } from "../../base/pki/person.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { unknownNames, type Named } from "./unknown-names.ts";
+
+/** Gives them back, for `-o json`. */
+export function warn(shell: Shell, warnings: readonly string[] = []): readonly string[] {
+  for (const warning of warnings) shell.err(`warning: ${printable(warning)}\n`);
+  return warnings;
+}
+
+export async function warnOfUnknownNames(
+  { api, context }: Connection,
+  shell: Shell,
+  all: readonly Named[],
+  tenant: string | undefined,
+): Promise<readonly string[]> {
+  const own = await ownTenant(context);
+  return warn(shell, await unknownNames(api, all, tenant ?? own, own));
+}

@@ -1,0 +1,29 @@
+/** A connection for a command about workloads. It explains misspelt names, and the refusals of a cluster that is too old. */
+import { nearest } from "@aether/core/internal/kernel/nearest";
+import type { Connection } from "../../base/context/connection.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import { orNull, workloadsRoute } from "../../base/placement/read.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { Failure, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export function withWorkloads<A>(
+  call: Invocation,
+  shell: Shell,
+  use: (connection: Connection) => Promise<A>,
+  name = call.args["workload"] ?? call.args["auction"],
+): Promise<A> {
+  if (name !== undefined && !/^\w[\w.-]{0,127}$/.test(name))
+    throw usage(`${JSON.stringify(name.slice(0, 60))} is no name of a workload`, "see: aether workload list");
+  return withFeature("workloads", call, shell, (connection) =>
+    use(connection).catch(async (error: unknown) => {
+      if (!(error instanceof Failure) || error.reason !== "not_found" || name === undefined) throw error;
+      // No name is misspelt, and the refusal names the releases.
+      if (error.message.includes(" is a service")) throw error;
+      const known = await orNull(allItems(connection.api, workloadsRoute, { limit: 5_000 }));
+      const meant = nearest(name.toLowerCase().replace(/\..*/, ""), known?.items.map(workloadsRoute.idOf) ?? []) ?? name;
+      throw meant === name ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
+    }),
+  );
+}

@@ -1,0 +1,102 @@
+import { describe, expect, it } from "vitest";
+import { AuctionWon, type Bid } from "@aether/core/internal/workloads/auction/events";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { retryMs } from "@aether/core/internal/workloads/scheduler/show";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import type { Api } from "../../base/context/api.ts";
+import { Evacuation } from "../../base/placement/evacuation.ts";
+import { painter } from "../../base/terminal/shell.ts";
+import { auctionOf, renderAuction } from "./auction.ts";
+import { readWorkloadFile } from "./file.ts";
+import { outcomeOf } from "./outcome.ts";
+
+const instance = (more: Partial<InstanceShown> = {}) =>
+  ({
+    name: "web.0",
+    placement: "web.0.a",
+    workload: "web",
+    node: "n1",
+    state: "running",
+    revision: 2,
+    run: 2,
+    restarts: 0,
+    ...more,
+  }) as InstanceShown;
+const workload = (more: Partial<WorkloadShown>) =>
+  ({
+    name: "web",
+    type: "service",
+    state: "degraded",
+    revision: 2,
+    run: 2,
+    spec: specOf(),
+    waiting: null,
+    instances: [],
+    earlier: [],
+    volumes: [],
+    ...more,
+  }) as WorkloadShown;
+const waitingFor = (reason: string) => ({
+  instances: 1,
+  reasons: [{ reason, nodes: 1, text: reason }],
+  auction: null,
+  retry: "",
+});
+
+describe("a followed start", () => {
+  const start = { runsNow: false, changed: true, restartsBefore: new Map([["web.0.a", 7]]) };
+  it.each<[string, Partial<WorkloadShown>, string]>([
+    ["one crash", { instances: [instance({ state: "restarting", restarts: 1 })] }, "pending"],
+    ["a crash loop", { instances: [instance({ state: "restarting", restarts: 8 })] }, "broken"],
+    ["crashes before the command", { instances: [instance({ state: "restarting", restarts: 7 })] }, "pending"],
+    ["crashes of the old revision", { instances: [instance({ state: "restarting", restarts: 9, revision: 1 })] }, "pending"],
+    ["a job with attempts left", { type: "job", instances: [instance({ state: "restarting", restarts: 2 })] }, "pending"],
+    ["a failed job", { type: "job", state: "failed", instances: [instance({ state: "failed" })] }, "broken"],
+    ["a job that queues behind itself", { type: "job", instances: [instance()], waiting: waitingFor("cpu") }, "pending"],
+    ["a refusal with other nodes to try", { earlier: [instance({ state: "refused" })] }, "pending"],
+    ["a refusal by the last node", { earlier: [instance({ state: "refused" })], waiting: waitingFor("avoided") }, "broken"],
+    ["another operator's stop", { state: "stopping" }, "stopped"],
+  ])("judges %s", (_what, shown, is) => {
+    expect(outcomeOf(workload(shown), start).is).toBe(is);
+  });
+
+  it("of an unchanged file waits for the next auction, because a node may have been mended", () => {
+    const shown = workload({ waiting: { ...waitingFor("secret"), auction: "9-0" } });
+    expect(outcomeOf(shown, start).holdMs).toBeLessThan(retryMs);
+    expect(outcomeOf(shown, { ...start, changed: false }).holdMs).toBeGreaterThan(retryMs);
+  });
+});
+
+it.each<[Bid, string]>([
+  [["n2", 900, 1, 30, 0, 5], "by spread"],
+  [["n2", 799, 0, 40, 0, 5], "with the highest bid"],
+  [["n2", 800, 0, null, 0, 1], "a tie with n2 by its thermal margin"],
+  [["n2", 800, 0, 30, 2, 1], "a tie with n2 by quieter neighbours"],
+  [["n2", 800, 0, 30, 0, null], "a tie with n2 by its SSD wear"],
+  [["n2", 800, 0, 30, 0, 5], "a tie with n2 by the hash"],
+])("an auction against %j is won %s", (rival, words) => {
+  const asked = { n: 0, formula: 1, revision: 1, resources: specOf().template.resources, asked: 9, placement: "web.0.a" };
+  const won = AuctionWon.of("web", { ...asked, bids: [["n1", 800, 0, 30, 0, 5], rival], others: [{ reason: "late", nodes: 7 }] });
+  const text = renderAuction(auctionOf({ index: 9, at: 1 }, won), { paint: painter(false), columns: 80 });
+  expect(text).toMatch(new RegExp(`n1 +800 +█{20}░{5} [^]*\nn1 won ${words}.*\n  late: 7 nodes`));
+});
+
+it.each<[Partial<WorkloadShown>, string, boolean]>([
+  [{ waiting: waitingFor("memory") }, "waits for a node: memory", false],
+  [{ ready: 1, desired: 2 }, "waits: 1 of web not ready, and max_unavailable is 1", false],
+  [{ type: "job" }, "runs to its end", true],
+])("a drain says once why an instance stays: %j", async (shown, words, busy) => {
+  const told: string[] = [];
+  const api = { call: async () => workload({ instances: [instance()], ...shown }) } as unknown as Api;
+  const evacuation = new Evacuation(api, "n1", (line) => told.push(line));
+  await evacuation.begin();
+  await evacuation.look();
+  expect(await evacuation.look()).toEqual({ text: "1 instance to go", advanced: false, busy });
+  expect(told).toEqual([`web.0 ${words}`]);
+});
+
+it("a .jar in place of the workload file gets the line that runs it", async () => {
+  await expect(readWorkloadFile("/srv/a.jar", undefined, {})).rejects.toMatchObject({
+    hint: expect.stringContaining('artifact = "/srv/a.jar"'),
+  });
+});
