@@ -1,12 +1,12 @@
 /** The parts of a run that stand on agents. The plan says which of them it has. */
-import { Agents } from "./agents/agents.ts";
-import { Alerts } from "./alerts/alerts.ts";
+import { Agents } from "./profiles/cluster/agents/agents.ts";
+import { Alerts } from "./profiles/monitoring/alerts.ts";
 import type { Cluster } from "./cluster/cluster.ts";
-import { Deployments } from "./deployments/deployments.ts";
-import { Fences } from "./fences/fences.ts";
-import { Machines } from "./machines/machines.ts";
-import { Outages } from "./outages/outages.ts";
-import { Workloads } from "./workloads/workloads.ts";
+import { Deployments } from "./profiles/delivery/deployments.ts";
+import { Fences } from "./profiles/fencing/fences.ts";
+import { Machines } from "./profiles/metal/machines.ts";
+import { Outages } from "./profiles/outages/outages.ts";
+import { Workloads } from "./profiles/workloads/workloads.ts";
 
 export type Domains = ReturnType<typeof makeDomains>;
 

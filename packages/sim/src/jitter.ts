@@ -1,7 +1,7 @@
 /** `npm run jitter`: counts the fences of a cluster whose boxes are all sound, under delays, losses, stalls and elections. */
 import { parseArgs } from "node:util";
 import { sumOf } from "./counts.ts";
-import { falseFencesOf, jitterPlan } from "./fences/jitter-run.ts";
+import { falseFencesOf, jitterPlan } from "./profiles/fencing/jitter-run.ts";
 import { runProgram } from "./program.ts";
 import { simulate } from "./simulation.ts";
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { simulate } from "./simulation.ts";
-import { drawPlan } from "./plan.ts";
+import { drawPlan } from "./plan/plan.ts";
 import { readRegression, readRegressions, regressionsFolder, writeRegression } from "./regressions.ts";
 
 const pinnedRunMs = 300_000;

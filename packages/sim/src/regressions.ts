@@ -5,7 +5,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { PinnedPlan } from "./plan.ts";
+import type { PinnedPlan } from "./plan/plan.ts";
 
 export const regressionsFolder = join(import.meta.dirname, "../regressions");
 

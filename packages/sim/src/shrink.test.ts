@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { RunReport } from "./run-report.ts";
 import { simulate } from "./simulation.ts";
-import { drawPlan, faultKinds, type RunOptions } from "./plan.ts";
+import { drawPlan, faultKinds, type RunOptions } from "./plan/plan.ts";
 import { commandFor, shrink } from "./shrink.ts";
 
 /** A run that breaks `rule` as long as there are crashes and at least a second to run. */

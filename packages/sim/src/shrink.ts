@@ -1,6 +1,6 @@
 /** From a run that broke a rule to a smaller one that still breaks it: fewer kinds of faults, then less time. */
 import type { RunReport } from "./run-report.ts";
-import { faultKinds, type RunOptions } from "./plan.ts";
+import { faultKinds, type RunOptions } from "./plan/plan.ts";
 
 /** A safety phase is not made shorter than this. */
 const shortestMs = 250;

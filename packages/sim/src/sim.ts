@@ -1,6 +1,6 @@
 /** `npm run sim -- --seed N | --plan FILE [--timeline] [--for MS] [--without kind,kind]`: one run, told. */
 import { parseArgs } from "node:util";
-import { type Defect, defects, type FaultKind, faultKinds, type RunOptions } from "./plan.ts";
+import { type Defect, defects, type FaultKind, faultKinds, type RunOptions } from "./plan/plan.ts";
 import type { RunReport } from "./run-report.ts";
 import { simulate } from "./simulation.ts";
 import { readRegression, writeRegression } from "./regressions.ts";

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from "vitest";
 import type { RunReport } from "./run-report.ts";
 import { simulate } from "./simulation.ts";
-import { type Defect, defects, faultKinds } from "./plan.ts";
+import { type Defect, defects, faultKinds } from "./plan/plan.ts";
 
 /** The slice of every run; the long way is `npm run soak`. */
 const slice = Array.from({ length: 24 }, (_, i) => 101 + i);

@@ -6,7 +6,7 @@ import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { simulate } from "./simulation.ts";
 import { writeBlock } from "./page.ts";
-import type { RunOptions } from "./plan.ts";
+import type { RunOptions } from "./plan/plan.ts";
 import { commandFor, shrink } from "./shrink.ts";
 import { commitOf, machineLine, putRecord, readRecords, soakPage, soakRecords } from "./soak/record.ts";
 import { runOf, Soak } from "./soak/soak.ts";

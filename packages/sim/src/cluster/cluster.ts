@@ -24,7 +24,7 @@ import { History, isQuorum } from "../checks/history.ts";
 import { hold, Violation } from "../checks/violation.ts";
 import type { Device, DeviceFaults } from "../disk/device.ts";
 import { calm, Network } from "../net/network.ts";
-import type { Plan } from "../plan.ts";
+import type { Plan } from "../plan/plan.ts";
 import { makeStream, type Stream } from "../world/stream.ts";
 import { type Process, World } from "../world/world.ts";
 import { diskEnds } from "../world/names.ts";

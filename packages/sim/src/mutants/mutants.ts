@@ -21,7 +21,7 @@ import {
   writeRecord,
 } from "./record.ts";
 import { runSeeds, type Outcome, upTo } from "./trial.ts";
-import { drawPlan } from "../plan.ts";
+import { drawPlan } from "../plan/plan.ts";
 import { runProgram } from "../program.ts";
 
 const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profiles NAME,NAME] [--short] [--cores N] [--record] [--page] [--list]

@@ -1,5 +1,5 @@
 /** Runs seeds one after the other and tells of each, until one breaks a rule. Started by trial.ts in a copy of the sources. */
-import type { RunOptions } from "../plan.ts";
+import type { RunOptions } from "../plan/plan.ts";
 import { simulate } from "../simulation.ts";
 import type { FromRuns } from "./trial.ts";
 

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { RunReport } from "../run-report.ts";
-import type { RunOptions } from "../plan.ts";
+import type { RunOptions } from "../plan/plan.ts";
 import { type BrokenRun, type SoakRecord } from "./record.ts";
 import { sumOf } from "../counts.ts";
 

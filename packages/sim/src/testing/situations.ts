@@ -1,4 +1,4 @@
-import type { RunOptions } from "../plan.ts";
+import type { RunOptions } from "../plan/plan.ts";
 import { commandFor } from "../shrink.ts";
 import { simulate } from "../simulation.ts";
 

@@ -1,0 +1,92 @@
+/** The profile `agents`. Leases take half a minute to run out, so these runs last minutes, and members tick and fail more slowly. */
+import { drift } from "@aether/core/internal/cluster/agent-protocol/times";
+import { makeStream } from "../world/stream.ts";
+
+export const agentFaultKinds = ["agentCrash", "agentPause", "agentCut", "agentDisk", "agentCopy", "oldEpoch", "revoke"] as const;
+type Off = (kind: (typeof agentFaultKinds)[number] | "partition" | "skew" | "stall", value: number) => number;
+
+/** Rates are per virtual second and box. */
+export interface AgentsPlan {
+  readonly boxes: number;
+  /** The members have no faults, nor has the first box. */
+  readonly calm: boolean;
+  /** Of cluster time, for all boxes together. */
+  readonly timeStepsPerS: number;
+  /** Of members' disks, for the whole cluster. */
+  readonly hangsPerS: number;
+  readonly crashesPerS: number;
+  readonly suspendsPerS: number;
+  readonly cutsPerS: number;
+  readonly badDisksPerS: number;
+  readonly copiesPerS: number;
+  readonly removalsPerS: number;
+  /** For all boxes together. */
+  readonly drainsPerS: number;
+  /** Chance of a frame to reset its connection, and the same chance to hold it up. */
+  readonly frameFaults: number;
+  /** Chance that a member which is behind an agent greets it without a read barrier. */
+  readonly oldEpochs: number;
+  readonly jitter?: JitterPlan;
+}
+
+export interface JitterPlan {
+  /** Chances of a frame to need a retransmission, and to reset its connection. */
+  readonly loss: number;
+  readonly resets: number;
+  /** For each box: the rate, the range of lengths, and the least time between two. */
+  readonly stallsPerS: number;
+  readonly stallMs: readonly [number, number];
+  readonly restMs: number;
+  readonly memberStallsPerS: number;
+  readonly memberStallMs: readonly [number, number];
+  readonly leaderDeathsPerS: number;
+}
+
+/** Lower seeds are named by tests and by the record of mutants. */
+export const hasAgents = (seed: number): boolean => seed >= 100_000 && seed % 10 === 0;
+
+export function drawAgents(seed: number, off: Off): AgentsPlan {
+  const draw = makeStream(seed, "plan/agents");
+  const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
+  const [boxes, calm] = [3 + draw.below(5), draw.chance(0.15)];
+  return {
+    boxes,
+    calm,
+    drainsPerS: 0.12,
+    timeStepsPerS: off("skew", 0.03),
+    crashesPerS: off("agentCrash", some(0.05)),
+    suspendsPerS: off("agentPause", some(0.015)),
+    cutsPerS: off("agentCut", some(0.04)),
+    badDisksPerS: off("agentDisk", some(0.03)),
+    copiesPerS: off("agentCopy", some(0.005)),
+    removalsPerS: off("revoke", some(0.01)),
+    frameFaults: off("agentCut", some(0.03)),
+    hangsPerS: off("stall", calm ? 0 : some(0.08)),
+    oldEpochs: off("oldEpoch", 0.7),
+  };
+}
+
+const slower = 15;
+
+/** What differs for the members from the plan that the seed draws otherwise. */
+export function besideAgents(plan: { readonly seed: number }, off: Off) {
+  const draw = makeStream(plan.seed, "plan/beside agents");
+  const rates = Object.entries(plan).filter(([name]) => name.endsWith("PerS"));
+  return {
+    ...Object.fromEntries(rates.map(([name, rate]) => [name, rate / slower])),
+    forMs: draw.between(60_000, 140_000),
+    members: draw.pick([1, 3, 3, 3, 3, 3, 3, 5]),
+    tickMs: 100,
+    heartbeatTicks: 3,
+    partitionsPerS: off("partition", draw.between(0.01, 0.08)),
+    pairs: 0,
+    restartsPerS: draw.between(0.1, 1),
+    skew: off("skew", drift),
+    // Cluster time follows no single member's wall clock.
+    wallStepMs: 0,
+    snapshotEvery: 8 + draw.below(draw.pick([8, 100])),
+    keepEntries: draw.below(3),
+    clients: 1,
+    thinkMs: 3_000,
+  };
+}

@@ -1,0 +1,26 @@
+/** Runs with mixed versions. */
+import { idleControllers } from "./delivery.ts";
+import { makeStream } from "../world/stream.ts";
+
+export interface UpgradePlan {
+  /** Mean time between two changes of a node's build. */
+  readonly stepMs: number;
+  /** Share of the nodes upgraded first that are taken back. */
+  readonly backShare: number;
+  /** Stands for the day after which the leader raises the level. */
+  readonly settledMs: number;
+  /** The operator does not wait for that. */
+  readonly finalizes: boolean;
+}
+
+export function withUpgrade<P extends { readonly seed: number; readonly members: number }>(plan: P, forMs: number | undefined) {
+  const draw = makeStream(plan.seed, "plan/upgrade");
+  const length = draw.between(4_000, 10_000);
+  const upgrade: UpgradePlan = {
+    stepMs: (length * draw.between(0.1, 0.5)) / plan.members,
+    backShare: draw.between(0.2, 1),
+    settledMs: draw.between(100, 2_000),
+    finalizes: draw.chance(0.5),
+  };
+  return { ...plan, ...idleControllers, forMs: forMs ?? length, upgrade };
+}

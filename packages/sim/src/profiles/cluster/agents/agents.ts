@@ -1,0 +1,94 @@
+/** The agents of a run: puts boxes, hubs, operator, faults and rules together, and says what is left to settle after the faults. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
+import type { Cluster } from "../../../cluster/cluster.ts";
+import type { AgentsPlan } from "../../../plan/agents.ts";
+import { nameAt } from "../../../world/names.ts";
+import { Box, type BoxPorts } from "./box.ts";
+import { Connection } from "./connection.ts";
+import { injectFaults } from "./faults.ts";
+import { Hubs } from "./hubs.ts";
+import { injectJitter } from "./jitter.ts";
+import { Operator } from "./operator.ts";
+import { AgentRules } from "./rules.ts";
+import { Scene } from "./scene.ts";
+import { SessionRules } from "./session-rules.ts";
+import { textOf } from "./views.ts";
+
+export class Agents {
+  readonly hubs: Hubs;
+  readonly #scene: Scene;
+  readonly #boxes: Box[] = [];
+  readonly #rules: AgentRules;
+  readonly #ports: BoxPorts;
+
+  /** Before the first member starts. */
+  constructor(cluster: Cluster, plan: AgentsPlan, workOf?: BoxPorts["workOf"]) {
+    const scene = (this.#scene = new Scene(cluster, plan));
+    const rules = (this.#rules = new AgentRules(scene, this.#boxes));
+    const hubs = (this.hubs = new Hubs(scene));
+    cluster.history.onEntry = (events, index) => cluster.observe(() => rules.committed(events, index));
+    this.#ports = {
+      workOf,
+      dial: (box, address, certificate, events) =>
+        new Connection({
+          scene,
+          box,
+          member: hubs.at(nameAt(address)),
+          certificate,
+          events,
+          rules: new SessionRules(scene, rules, box),
+        }),
+      onOrders: (box, orders) => cluster.observe(() => rules.checkOrders(box, orders)),
+      onObeyed: (box) => cluster.observe(() => rules.checkWork(box)),
+    };
+  }
+
+  get counts(): Readonly<Record<string, number>> {
+    return { ...this.#scene.counts, spared: this.#boxes.filter(({ spared }) => spared).length };
+  }
+
+  start(): void {
+    const addBox = (name: string, secret = ""): Box => {
+      const box = new Box(this.#scene, this.#ports, name, secret);
+      this.#boxes.push(box);
+      return box;
+    };
+    new Operator(this.#scene, this.#boxes, addBox).start();
+    injectFaults(this.#scene, this.#boxes, addBox);
+    if (this.#scene.plan.jitter !== undefined) injectJitter(this.#scene, this.#scene.plan.jitter, this.#boxes);
+  }
+
+  /** Empty when every living agent is served and recorded, and every other one is lost or has left. */
+  unsettled(): readonly string[] {
+    const living = this.#boxes.filter(({ retired }) => !retired);
+    const dead = this.#scene.boxRows.filter(({ row }) => !row.left && !living.some(({ key }) => key === row.key));
+    return [
+      ...dead.flatMap(({ id, row }) => (row.contact === "lost" ? [] : [`${id} is dead and ${row.contact}`])),
+      ...living.flatMap((box) => this.#lacksOf(box).map((lack) => `${box.label} lacks ${lack}`)),
+    ];
+  }
+
+  #lacksOf(box: Box): readonly string[] {
+    const { rows } = this.#scene;
+    const row = rows.get(agents, box.name)?.row;
+    if (box.agent === null || row === undefined) return ["an answer to its join"];
+    if (this.#rules.outSince.has(box.key)) return ["the news that it is out"];
+    const { view, leaseUntil } = box.agent.orders;
+    const [{ running }, { states }] = [box.observe(), box.jobs.observe()];
+    // A copy of its disk may have overwritten a receipt unnoticed.
+    const wasCopied = this.#boxes.some((other) => other !== box && other.key === box.key);
+    const readable = Object.entries(states).filter(([thing]) => !wasCopied && !view.refused.includes(thing));
+    const has = {
+      contact: row.contact === "reachable",
+      "a lasting duty": row.duty === "on-duty" || row.duty === "decommissioned" || row.evacuating,
+      "a current view": textOf(view) === this.#rules.views.at(box.name, Infinity),
+      "a lease": box.now() < leaseUntil,
+      "its own receipt": row.report?.stamp.boot === box.boot && row.report.state.running === running.length,
+      "the receipts of its jobs": readable.every(
+        ([thing, state]) => rows.get(jobs, thing.slice("job/".length))?.row.state === state,
+      ),
+    };
+    return Object.entries(has).flatMap(([what, isThere]) => (isThere ? [] : [what]));
+  }
+}

@@ -1,0 +1,122 @@
+/** A connection from a box to a member. As in TCP, frames keep their order and wait while the way is cut; a reset loses them. */
+import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
+import type { DialEvents } from "@aether/node/internal/agent/ports";
+import type { Accepted } from "@aether/node/internal/cluster/agent-sessions/hub";
+import type { AgentCertificate } from "@aether/node/internal/cluster/agent-sessions/ports";
+import { clusterId } from "../../../world/names.ts";
+import type { Stream } from "../../../world/stream.ts";
+import type { Process } from "../../../world/world.ts";
+import type { Box } from "./box.ts";
+import { isBehind, type Serving } from "./hubs.ts";
+import { retransmissionsMs } from "./jitter.ts";
+import type { Scene } from "./scene.ts";
+import type { SessionRules } from "./session-rules.ts";
+
+export interface ConnectionParts {
+  readonly scene: Scene;
+  readonly box: Box;
+  /** Undefined: nobody listens. */
+  readonly member: Serving | undefined;
+  readonly certificate: string | null;
+  readonly events: DialEvents;
+  readonly rules: SessionRules;
+}
+
+/** As the box sees it. */
+type Way = "out" | "in";
+/** Joins are few, so their answers fail more often than other frames. */
+const joinedTimes = 10;
+
+export class Connection implements Link {
+  readonly #p: ConnectionParts;
+  readonly #draw: Stream;
+  readonly #receivers: Readonly<Record<Way, Process | null>>;
+  readonly #busyUntil = { out: 0, in: 0 };
+  #accepted: Accepted | undefined;
+  #closed = false;
+  #reset = false;
+
+  constructor(p: ConnectionParts) {
+    const { scene, box, member, certificate, events } = (this.#p = p);
+    this.#draw = scene.cluster.stream("agents/connections");
+    this.#receivers = { out: member?.process ?? null, in: box.process };
+    const { boot } = box;
+    // A machine that loses power closes nothing.
+    box.process?.onDeath(() => box.boot === boot && this.close());
+    member?.process.onDeath(() => !this.#closed && this.#draw.chance(0.5) && this.#hangUp("reset"));
+    if (member === undefined) this.#hangUp("refused");
+    this.#carry("out", () => {
+      const back: Link = { send: (text) => this.#answer(text), close: () => this.#hangUp("closed") };
+      this.#accepted = member?.hub.accept(back, JSON.parse(certificate ?? "null") as AgentCertificate | null, "192.0.2.1");
+      this.#carry("in", () => events.onOpen(clusterId));
+    });
+  }
+
+  send(text: string): void {
+    if (this.#closed) return;
+    const frame = JSON.parse(text) as AgentFrame;
+    this.#p.rules.agentSends(frame);
+    if (this.#passes("out", frame.t))
+      this.#carry("out", () => (frame.t === "hello" ? this.#greet(text) : this.#accepted?.onFrame(text)));
+  }
+
+  close(): void {
+    if (!this.#closed) this.#carry("out", () => this.#accepted?.onClose());
+    this.#closed = true;
+  }
+
+  /** A sound member never sends an old epoch, so some are made to: the agent must not depend on their barrier. */
+  #greet(hello: string): void {
+    const { scene, box, member, rules } = this.#p;
+    if (member === undefined) return;
+    member.skipsBarrier = this.#mayFail() && isBehind(member, box) && !this.#closed && this.#draw.chance(scene.plan.oldEpochs);
+    rules.withoutBarrier = member.skipsBarrier;
+    this.#accepted?.onFrame(hello);
+    member.skipsBarrier = false;
+  }
+
+  #answer(text: string): void {
+    const { scene, member, rules, events } = this.#p;
+    if (member?.process.alive !== true) return;
+    const frame = JSON.parse(text) as MemberFrame;
+    scene.cluster.world.mix(text);
+    scene.cluster.observe(() => rules.memberSends(frame));
+    if (this.#passes("in", frame.t)) this.#carry("in", () => events.onFrame(text));
+  }
+
+  #hangUp(why: string): void {
+    this.#carry("in", () => {
+      this.#closed = true;
+      this.#p.events.onClose(why);
+    });
+  }
+
+  #mayFail(): boolean {
+    return this.#p.scene.hasFaults && !this.#p.box.spared;
+  }
+
+  #passes(way: Way, kind: string): boolean {
+    const { scene } = this.#p;
+    if (this.#reset || !this.#mayFail()) return !this.#reset;
+    const odds = scene.plan.frameFaults * (kind === "joined" ? joinedTimes : 1);
+    if (this.#draw.chance(odds))
+      this.#busyUntil[way] = Math.max(this.#busyUntil[way], scene.cluster.world.now + this.#draw.between(0, 20_000));
+    if (!this.#draw.chance(scene.plan.jitter?.resets ?? odds)) return true;
+    scene.count(`lost.${kind}`);
+    this.#reset = true;
+    this.#hangUp("reset");
+    if (this.#draw.chance(0.5)) this.#carry("out", () => this.#accepted?.onClose());
+    return false;
+  }
+
+  #carry(way: Way, deliver: () => void): void {
+    const { world, network } = this.#p.scene.cluster;
+    const receiver = this.#receivers[way];
+    if (receiver === null) return;
+    const leavesAt = Math.max(world.now, this.#busyUntil[way], this.#p.box.cutUntil[way]);
+    this.#busyUntil[way] = leavesAt + this.#draw.around(network.faults.meanMs);
+    const { jitter } = this.#p.scene.plan;
+    if (jitter !== undefined) this.#busyUntil[way] += retransmissionsMs(jitter.loss, this.#draw);
+    world.after(this.#busyUntil[way] - world.now, receiver, "frame", () => (way === "out" || !this.#closed) && deliver());
+  }
+}

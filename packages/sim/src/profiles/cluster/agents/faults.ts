@@ -1,0 +1,101 @@
+/** What happens to boxes. Every fault ends with the others at the latest, but a destroyed box stays so. */
+import type { Stream } from "../../../world/stream.ts";
+import type { Box } from "./box.ts";
+import type { Scene } from "./scene.ts";
+
+type Fault = (scene: Scene, box: Box, draw: Stream) => void;
+
+export function injectFaults(scene: Scene, boxes: readonly Box[], addBox: (name: string) => Box): void {
+  const { plan } = scene;
+  const inject = (name: string, perS: number, fault: Fault): void => {
+    const draw = scene.cluster.stream(`agents/${name}`);
+    scene.repeat(name, perS * plan.boxes, () => {
+      const exposed = boxes.filter(({ spared, process }) => !spared && process?.paused === false);
+      if (exposed.length === 0) return;
+      scene.count(name);
+      fault(scene, draw.pick(exposed), draw);
+    });
+  };
+  inject("kills", 0.6 * plan.crashesPerS, kill);
+  inject("reboots", 0.35 * plan.crashesPerS, reboot);
+  inject("deaths", 0.05 * plan.crashesPerS, (_, box) => destroy(box));
+  inject("suspends", plan.suspendsPerS, suspend);
+  inject("cuts", plan.cutsPerS / 2, cut("in", "out"));
+  inject("cutsIn", plan.cutsPerS / 4, cut("in"));
+  inject("cutsOut", plan.cutsPerS / 4, cut("out"));
+  scene.repeat("hangs", plan.hangsPerS, () => hangDisks(scene));
+  scene.repeat("time steps", plan.timeStepsPerS, () => stepTime(scene));
+  inject("badDisks", plan.badDisksPerS, spoilDisk);
+  inject("copies", plan.copiesPerS, (_, box, draw) => {
+    if (box.agent !== null && !boxes.some((other) => other !== box && other.key === box.key))
+      copy(scene, box, addBox(box.name), draw);
+  });
+}
+
+/** A third end at about the time at which the leader decides on `lost`. */
+const lengthMs = (draw: Stream): number =>
+  draw.pick([draw.between(50, 3_000), draw.between(22_000, 32_000), draw.between(3_000, 60_000)]);
+
+const kill: Fault = (scene, box, draw) => {
+  box.tell("is killed");
+  box.kill();
+  scene.beforeEnd(draw.chance(0.7) ? draw.between(50, 2_000) : lengthMs(draw), () => box.start());
+};
+
+export const reboot: Fault = (scene, box, draw) => {
+  box.tell("loses power");
+  box.powerOff();
+  scene.beforeEnd(lengthMs(draw), () => box.start());
+};
+
+function destroy(box: Box): void {
+  box.powerOff();
+  box.retire("is destroyed");
+}
+
+const suspend: Fault = (scene, box, draw) => {
+  const ms = lengthMs(draw);
+  box.tell(`is suspended for ${ms.toFixed(0)} ms`);
+  scene.beforeEnd(ms, box.hang());
+};
+
+const cut =
+  (...ways: readonly ("in" | "out")[]): Fault =>
+  ({ cluster }, box, draw) => {
+    const ms = lengthMs(draw);
+    box.tell(`is cut off (${ways.join()}) for ${ms.toFixed(0)} ms`);
+    for (const way of ways) box.cutUntil[way] = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
+  };
+
+const spoilDisk: Fault = (scene, box, draw) => {
+  const ms = lengthMs(draw);
+  box.diskFault = draw.pick(["slow", "full"] as const);
+  box.tell(`has a ${box.diskFault} disk for ${ms.toFixed(0)} ms`);
+  scene.beforeEnd(ms, () => (box.diskFault = null));
+};
+
+/** A second machine starts from an image of the disk, and is destroyed later. */
+function copy(scene: Scene, original: Box, second: Box, draw: Stream): void {
+  second.tell(`is a copy of ${original.label}`);
+  [second.key, second.disk] = [original.key, original.disk];
+  second.start();
+  if (scene.plan.timeStepsPerS > 0 && draw.chance(0.5)) scene.beforeEnd(draw.between(0, 5_000), () => stepTime(scene));
+  scene.beforeEnd(draw.between(10_000, 90_000), () => destroy(second));
+}
+
+/** Mostly of one member, which then reaches the leader and applies nothing. */
+function hangDisks(scene: Scene): void {
+  const { nodes, world } = scene.cluster;
+  const draw = scene.cluster.stream("agents/hanging disks");
+  scene.count("hangingDisks");
+  for (const node of draw.chance(0.15) ? nodes : [draw.pick(nodes)]) {
+    world.tell(node.name, "has a disk that hangs");
+    node.hangsUntil = world.now + 1_000;
+  }
+}
+
+function stepTime(scene: Scene): void {
+  scene.count("timeSteps");
+  scene.cluster.world.tell("world", "all members' clocks are set a minute ahead");
+  for (const node of scene.cluster.nodes) node.stepClock(60_000);
+}

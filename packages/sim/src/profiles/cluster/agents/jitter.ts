@@ -1,0 +1,40 @@
+/** Disturbances after which every machine goes on by itself. */
+import type { JitterPlan } from "../../../plan/agents.ts";
+import type { Stream } from "../../../world/stream.ts";
+import type { Box } from "./box.ts";
+import type { Scene } from "./scene.ts";
+
+/** Linux's least retransmission timeout. It doubles with each loss. */
+const retransmitMs = 200;
+
+export function retransmissionsMs(loss: number, draw: Stream): number {
+  let ms = 0;
+  while (draw.chance(loss)) ms = 2 * ms + retransmitMs;
+  return ms;
+}
+
+export function injectJitter(scene: Scene, plan: JitterPlan, boxes: readonly Box[]): void {
+  const { cluster } = scene;
+  const [{ world, nodes }, draw] = [cluster, cluster.stream("agents/jitter")];
+  const logUniform = ([low, high]: readonly [number, number]): number => low * (high / low) ** draw.next();
+  const restsUntil = new Map<Box, number>();
+  scene.repeat("stalls", plan.stallsPerS * scene.plan.boxes, () => {
+    const [box, ms] = [draw.pick(boxes.filter(({ retired }) => !retired)), logUniform(plan.stallMs)];
+    if (box.process?.paused !== false || world.now < (restsUntil.get(box) ?? plan.restMs)) return;
+    if (plan.restMs > 0) restsUntil.set(box, world.now + ms + plan.restMs);
+    scene.count("stalls");
+    box.tell(`stalls for ${ms.toFixed(0)} ms`);
+    if (draw.chance(0.5)) scene.beforeEnd(ms, box.hang());
+    else box.cutUntil.in = box.cutUntil.out = Math.max(box.cutUntil.in, world.now + ms);
+  });
+  scene.repeat("member stalls", plan.memberStallsPerS * nodes.length, () => {
+    const [node, ms] = [draw.pick(nodes), logUniform(plan.memberStallMs)];
+    const { process } = node;
+    if (process?.paused !== false) return;
+    scene.count("memberStalls");
+    world.tell(node.name, `stalls for ${ms.toFixed(0)} ms`);
+    process.paused = true;
+    scene.beforeEnd(ms, () => world.resume(process));
+  });
+  scene.repeat("leader deaths", plan.leaderDeathsPerS, () => cluster.leader()?.node.crash("is killed"));
+}

@@ -1,0 +1,83 @@
+/** Hands out tokens, places jobs, drains and removes agents. Only a token is asked for again when no answer comes. */
+import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
+import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { secretHash } from "@aether/node/internal/agent/link/keys";
+import { jobs, PlaceJob } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
+import { insist } from "../../../cluster/newcomers.ts";
+import type { Stream } from "../../../world/stream.ts";
+import type { Box } from "./box.ts";
+import type { Scene } from "./scene.ts";
+
+export class Operator {
+  readonly #scene: Scene;
+  readonly #boxes: readonly Box[];
+  readonly #addBox: (name: string, secret: string) => Box;
+  readonly #draw: Stream;
+
+  constructor(scene: Scene, boxes: readonly Box[], addBox: (name: string, secret: string) => Box) {
+    [this.#scene, this.#boxes, this.#addBox] = [scene, boxes, addBox];
+    this.#draw = scene.cluster.stream("agents/operator");
+  }
+
+  start(): void {
+    const scene = this.#scene;
+    const { boxes, removalsPerS } = scene.plan;
+    const names = Array.from({ length: boxes }, (_, i) => `a${i + 2}`);
+    this.#invite(["a1"], 1);
+    // One box too many: they race for the last use.
+    this.#invite(names, names.length - 1);
+    const hasJobs = scene.cluster.plan.workloads === undefined;
+    scene.repeat("placing", hasJobs ? 0.4 : 0, () => this.#place(`plain${this.#draw.below(boxes)}`, this.#draw.chance(0.1)));
+    scene.repeat("moving", hasJobs ? 1 : 0, () => this.#moveSingletons());
+    scene.repeat("draining", scene.plan.drainsPerS, () => this.#drain());
+    scene.repeat("removing", removalsPerS * boxes, () => this.#remove());
+    scene.repeat("progress", 0.5, () => this.#draw.pick(this.#boxes).jobs.advance());
+  }
+
+  #invite(names: readonly string[], uses: number): void {
+    const secret = `secret ${this.#scene.count("tokens")}`;
+    const hash = secretHash(secret);
+    const invited = names.map((name) => this.#addBox(name, secret));
+    insist(this.#scene.cluster, CreateAgentToken.of(tokenIdOf(hash), { hash, uses }), () =>
+      invited.forEach((box) => box.start()),
+    );
+  }
+
+  #place(id: string, needsMore = false): void {
+    const fit = this.#scene.rows.by(agents, "contact", "reachable");
+    if (fit.length === 0) return;
+    const text = `placement ${this.#scene.count("placements")}`;
+    this.#scene.cluster.order(PlaceJob.of(id, { node: this.#draw.pick(fit).id, text, needs: agentLevel + Number(needsMore) }));
+  }
+
+  #moveSingletons(): void {
+    const { rows } = this.#scene;
+    for (const id of ["singleton0", "singleton1", "singleton2"]) {
+      const node = rows.get(jobs, id)?.row.node;
+      if (node === undefined || rows.get(agents, node)?.row.contact === "lost") this.#place(id);
+    }
+  }
+
+  /** Some drains are cancelled at once, while their receipts are under way. */
+  #drain(): void {
+    const { cluster } = this.#scene;
+    const { name } = this.#draw.pick(this.#boxes);
+    cluster.order(DrainAgent.of(name, {}));
+    const undrain = (): unknown => this.#scene.hasFaults && cluster.order(UndrainAgent.of(name, {}));
+    cluster.world.after(this.#draw.around(this.#draw.pick([500, 15_000])), null, "undrain", undrain);
+  }
+
+  /** Another box then asks for the name. */
+  #remove(): void {
+    const { cluster } = this.#scene;
+    const { name, agent, process } = this.#draw.pick(this.#boxes.filter(({ spared }) => !spared));
+    const way = this.#draw.next();
+    if (way < 0.7) cluster.order(RevokeAgent.of(name, {}));
+    else if (way < 0.85) cluster.order(ShutDownAgent.of(name, { force: true, reason: "simulated" }));
+    else if (process?.paused === false) agent?.leave();
+    this.#scene.beforeEnd(this.#draw.around(8_000), () => this.#invite([name], 1));
+  }
+}

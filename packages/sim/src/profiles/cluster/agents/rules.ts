@@ -1,0 +1,121 @@
+/** What must hold between the committed log and the boxes, judged after each entry and whenever a box acts. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Stamp } from "@aether/core/internal/kernel/view";
+import type { Orders } from "@aether/node/internal/agent/ports";
+import { hold } from "../../../checks/violation.ts";
+import { isSingleton } from "../../../cluster/rules.ts";
+import { isInstalled } from "../../../world/names.ts";
+import type { Box } from "./box.ts";
+import type { Scene } from "./scene.ts";
+import { ExpectedViews, textOf } from "./views.ts";
+
+interface SentReceipt {
+  readonly box: Box;
+  readonly order: number;
+  readonly index: number;
+}
+
+const keyOf = ({ boot, sequence }: Stamp): string => `${boot} ${sequence}`;
+
+export class AgentRules {
+  readonly views = new ExpectedViews();
+  /** By key: the entry that revoked it, or with which it left. */
+  readonly outSince = new Map<string, number>();
+  readonly #scene: Scene;
+  readonly #boxes: readonly Box[];
+  readonly #actedOn = new Map<Box, number>();
+  readonly #sent = new Map<string, SentReceipt>();
+  readonly #recorded = new Map<string, SentReceipt>();
+  readonly #usesLeft = new Map<string, number>();
+  /** Where each singleton ran last. */
+  readonly #ranOn = new Map<string, Box>();
+
+  constructor(scene: Scene, boxes: readonly Box[]) {
+    [this.#scene, this.#boxes] = [scene, boxes];
+  }
+
+  committed(events: readonly DomainEvent[], index: number): void {
+    if (
+      events.some(
+        ({ type }) =>
+          !/^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc|Routing|Deployment|Endpoint|Alert|Notif|Install)/.test(
+            type,
+          ),
+      )
+    )
+      this.views.scan(this.#scene.rows, index);
+    for (const event of events) if (/^(Agent|Job)/.test(event.type) && !isInstalled(event.id)) this.#event(event, index);
+    for (const box of this.#boxes) if (events.some(({ id }) => id === box.name)) this.checkWork(box);
+  }
+
+  sendsReceipts(box: Box, stamp: Stamp): void {
+    this.#sent.set(keyOf(stamp), { box, order: this.#scene.count("sent.receipts"), index: stamp.epoch.index });
+  }
+
+  checkOrders(box: Box, { view }: Orders): void {
+    const [{ index }, before] = [view.epoch, this.#actedOn.get(box) ?? 0];
+    hold(index >= before, "the epoch acted on never falls", () => `${box.label} acts on ${index} after ${before}`);
+    this.#actedOn.set(box, index);
+    const [actual, expected] = [textOf(view), this.views.at(box.name, index)];
+    hold(
+      actual === expected,
+      "a view equals a full scan at its epoch",
+      () => `${box.label} at ${index}: ${actual}, not ${expected}`,
+    );
+  }
+
+  checkWork(box: Box): void {
+    const row = this.#scene.rows.get(agents, box.name)?.row;
+    const [{ running }, { mayRunSingletons }] = [box.observe(), box.jobs];
+    const others = this.#boxes.filter((other) => other !== box);
+    for (const thing of running.filter(isSingleton)) {
+      const second = others.find(({ jobs }) => jobs.running.includes(thing));
+      hold(second === undefined, "no singleton runs twice", () => `${thing} on ${box.label} and ${second?.label}`);
+      if ((this.#ranOn.get(thing) ?? box) !== box) this.#scene.count("movedSingletons");
+      this.#ranOn.set(thing, box);
+    }
+    if (mayRunSingletons) {
+      const lease = (): string => `the lease of ${box.label} ends in ${Math.round(box.jobs.leaseUntil - box.now())} ms`;
+      hold(row?.contact !== "lost", "a lost agent has no lease", lease);
+      const second = others.find(({ name, jobs }) => name === box.name && jobs.mayRunSingletons);
+      hold(second === undefined, "a name has one lease", () => `${box.label} and ${second?.label}`);
+    }
+    // The receipt of one copy of a disk says nothing of the other.
+    if (row?.duty === "decommissioned" && row.key === box.key && !others.some(({ key }) => key === box.key))
+      hold(running.length === 0, "a drained agent carries nothing", () => `${box.label} runs ${running.join()}`);
+  }
+
+  #event(event: DomainEvent, index: number): void {
+    const { type, id } = event;
+    const key = this.#scene.rows.get(agents, id)?.row.key ?? "";
+    this.#scene.count(type);
+    this.#scene.cluster.world.tell("log", `${index} ${type} ${id} ${JSON.stringify(event["node"] ?? event["state"]) ?? ""}`);
+    if (type === "AgentReported" || type === "JobReported") this.#receipt(id, event["stamp"] as Stamp);
+    else if (type === "AgentTokenCreated") this.#usesLeft.set(id, Number(event["uses"]));
+    else if (type === "AgentJoined") this.#use(String(event["token"]));
+    else if (type === "AgentRevoked" || type === "AgentLeft") this.outSince.set(key, this.outSince.get(key) ?? index);
+    else if (type === "AgentSuspected" || type === "AgentLost")
+      hold(
+        !this.#boxes.some((box) => box.spared && box.key === key),
+        "without faults nobody is suspected",
+        () => `${type} ${id}`,
+      );
+  }
+
+  #use(token: string): void {
+    const left = this.#usesLeft.get(token) ?? 0;
+    hold(left > 0, "a token is used no more often than it allows", () => token);
+    this.#usesLeft.set(token, left - 1);
+  }
+
+  /** Receipts of one box are ordered by when they were really sent, whatever their stamps say. */
+  #receipt(id: string, stamp: Stamp): void {
+    const [sent, before] = [this.#sent.get(keyOf(stamp)), this.#recorded.get(id)];
+    const why = (): string => `${id} takes ${JSON.stringify(stamp)}`;
+    hold(sent !== undefined, "a recorded receipt was sent", why);
+    const isNewer = before === undefined || (before.box === sent.box ? sent.order > before.order : sent.index >= before.index);
+    hold(isNewer, "a row never goes back to an older receipt", why);
+    this.#recorded.set(id, sent);
+  }
+}

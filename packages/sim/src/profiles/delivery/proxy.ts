@@ -1,0 +1,127 @@
+/** A proxy for the product's `Entrance`: slow to take a table, with connections that linger, and visitors that follow its weights. */
+import type { Routing } from "@aether/core/internal/delivery/routing/spec";
+import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/internal/agent/delivery/ingress/ports";
+import type { Box, WorkHost } from "../cluster/agents/box.ts";
+import type { Scene } from "../cluster/agents/scene.ts";
+import type { Stream } from "../../world/stream.ts";
+
+const requestsPerMs = 0.1;
+
+const instancesOf = (routing: Routing | undefined): readonly string[] =>
+  routing?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
+
+/** It outlives its agent's process, but not the boot, nor the time that it was last given. */
+export class Proxy {
+  readonly box: Box;
+  readonly #scene: Scene;
+  readonly #draw: Stream;
+  #run: { readonly boot: string; readonly series: string; until: number } | null = null;
+  #routings: ProxyTable["routings"] = {};
+  #open: (Draining & { readonly endsAt: number })[] = [];
+  readonly #counts = new Map<string, SideReading>();
+  #countedAt = 0;
+  #slowUntil = 0;
+
+  constructor(scene: Scene, box: Box) {
+    [this.#scene, this.box, this.#draw] = [scene, box, scene.cluster.stream(`deployments/proxy ${box.label}`)];
+  }
+
+  get serves(): boolean {
+    return this.#run?.boot === this.box.boot && this.box.now() < this.#run.until;
+  }
+
+  get lasts(): boolean {
+    return this.#run?.until === forever;
+  }
+
+  /** A call of its agent is late. */
+  get isSlow(): boolean {
+    return this.#scene.cluster.world.now < this.#slowUntil;
+  }
+
+  /** Empty while it does not serve. */
+  get routings(): ProxyTable["routings"] {
+    return this.serves ? this.#routings : {};
+  }
+
+  /** The instances that it sends requests to, or has a connection to. */
+  get inUse(): readonly string[] {
+    return [...Object.values(this.routings).flatMap(instancesOf), ...this.#draining().map(({ instance }) => instance)];
+  }
+
+  crash(): void {
+    this.box.tell("its proxy crashes");
+    this.#scene.count("proxyCrashes");
+    this.#run = null;
+  }
+
+  portFor({ clock }: WorkHost): ProxyProcess {
+    const wait = (): Promise<void> => {
+      const isLate = this.#scene.hasFaults && this.#draw.chance(0.08);
+      if (isLate) this.#scene.count("lateProxies");
+      const ms = this.#draw.around(isLate ? 4_000 : 5);
+      if (isLate) this.#slowUntil = this.#scene.cluster.world.now + ms;
+      return new Promise((resume) => clock.after(ms, resume));
+    };
+    return {
+      running: () => (this.serves ? "builtin" : null),
+      start: async (table, until) => {
+        await wait();
+        this.#counts.clear();
+        this.#run = { boot: this.box.boot, series: String(this.#scene.count("proxyStarts")), until };
+        [this.#routings, this.#open, this.#countedAt] = [table.routings, [], this.box.now()];
+      },
+      renew: (until) => void (this.serves && this.#run !== null && (this.#run.until = until)),
+      stop: async () => void (this.#run = null),
+      apply: async (table) => {
+        await wait();
+        this.#take(table.routings);
+        return [];
+      },
+      draining: async () => this.#draining(),
+      cut: async ({ instance }) => {
+        this.#scene.count("cuts");
+        this.#open = this.#open.filter((each) => each.instance !== instance);
+      },
+      traffic: async (names) => this.#count().filter(({ routing }) => names.includes(routing)),
+    };
+  }
+
+  #draining(): readonly Draining[] {
+    return this.serves
+      ? this.#open.filter(({ endsAt }) => this.box.now() < endsAt).map(({ endsAt: _endsAt, ...open }) => open)
+      : [];
+  }
+
+  #take(routings: ProxyTable["routings"]): void {
+    this.#count();
+    for (const [routing, before] of Object.entries(this.#routings))
+      for (const instance of instancesOf(before).filter((id) => !instancesOf(routings[routing]).includes(id)))
+        this.#open.push({
+          routing,
+          instance,
+          requests: 1,
+          connections: 0,
+          endsAt: this.box.now() + this.#draw.pick([0, 300, 2_000, Infinity]),
+        });
+    this.#routings = routings;
+  }
+
+  /** Half of the requests to a release with FAULT fail. */
+  #count(): readonly SideReading[] {
+    const elapsed = this.box.now() - this.#countedAt;
+    this.#countedAt += elapsed;
+    for (const [routing, { sides }] of Object.entries(this.routings))
+      for (const { name: side, weight, instances } of sides) {
+        const before = this.#counts.get(side) ?? { ...noTraffic, routing, side, series: this.#run?.series ?? "" };
+        const requests = before.requests + (instances.length === 0 ? 0 : (elapsed * requestsPerMs * weight) / 10_000);
+        this.#counts.set(side, { ...before, requests });
+      }
+    return Array.from(this.#counts.values(), (each) => {
+      const fails = this.#scene.rows.get(workloads, each.side)?.row.spec.template.environment["FAULT"] !== undefined;
+      return { ...each, requests: Math.floor(each.requests), errors: fails ? Math.floor(each.requests / 2) : 0 };
+    }).filter(({ routing, side }) => this.#routings[routing]?.sides.some(({ name }) => name === side));
+  }
+}

@@ -1,0 +1,92 @@
+/** What must hold of routings and deployments after each entry, judged by what the proxies really do. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { DeploymentEvent } from "@aether/core/internal/delivery/deployment/events";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
+import type { PlacementEvent } from "@aether/core/internal/workloads/placement/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import type { RoutingEvent } from "@aether/core/internal/delivery/routing/events";
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import type { Scene } from "../cluster/agents/scene.ts";
+import { hold } from "../../checks/violation.ts";
+import { hasProof } from "../workloads/rows.ts";
+import type { Proxy } from "./proxy.ts";
+
+export type ReleaseEvent = DeploymentEvent | PlacementEvent | RoutingEvent;
+
+export class DeploymentRules {
+  readonly #scene: Scene;
+  readonly #proxies: readonly Proxy[];
+  /** Instances that were ordered to stop while their nodes were there, with the proxies that the cluster had to wait for. */
+  readonly #stopped = new Map<string, readonly Proxy[]>();
+
+  constructor(scene: Scene, proxies: readonly Proxy[]) {
+    [this.#scene, this.#proxies] = [scene, proxies];
+  }
+
+  committed(events: readonly ReleaseEvent[]): void {
+    for (const event of events) {
+      if (event.type === "PlacementStopOrdered") this.#ordered(event.id, event.reason);
+      if (event.type === "RoutingSet")
+        this.#routed(event.routing.sides.flatMap(({ instances }) => instances.map(({ id }) => id)));
+      if (event.type === "DeploymentAdvanced") this.#advanced(event);
+    }
+    for (const proxy of this.#proxies) {
+      const { box, inUse } = proxy;
+      const stopped = inUse.find((id) => this.#stopped.get(id)?.includes(proxy));
+      hold(stopped === undefined, "no proxy uses an instance that was ordered to stop", () => `${box.label} uses ${stopped}`);
+    }
+  }
+
+  /** An instance that does not serve, or whose node is away, cannot be spared. */
+  #ordered(id: string, reason: string): void {
+    const { rows } = this.#scene;
+    const { node = "", incarnation = 0 } = rows.get(placements, id)?.row ?? {};
+    const agent = rows.get(agents, node)?.row;
+    const isAway =
+      agent?.incarnation !== incarnation ||
+      agent.contact === "lost" ||
+      agent.left ||
+      agent.revoked ||
+      hasProof(rows, node, incarnation);
+    if (reason === "unwanted" || (reason === "replaced" && !isAway)) this.#stopped.set(id, this.#awaited());
+  }
+
+  /** One that outlives its lease serves stale routes once its node is lost, or another boot has the name. */
+  #awaited(): readonly Proxy[] {
+    const { rows } = this.#scene;
+    const live = liveEntrances(rows);
+    const hasName = ({ name, boot }: Proxy["box"]): boolean => rows.get(agents, name)?.row.report?.stamp.boot === boot;
+    return this.#proxies.filter(({ box, lasts }) => !lasts || (live.includes(box.name) && hasName(box)));
+  }
+
+  #routed(instances: readonly string[]): void {
+    for (const id of instances) {
+      const row = this.#scene.rows.get(placements, id)?.row;
+      hold(row?.stop === null && row.report?.state.phase === "running", "a routing lists only instances that run", () => id);
+    }
+  }
+
+  #advanced({ id, trigger, state }: Extract<ReleaseEvent, { type: "DeploymentAdvanced" }>): void {
+    const { rows } = this.#scene;
+    this.#scene.count(`trigger.${trigger}`);
+    const [row, service = ""] = [rows.get(deployments, id)?.row, id.split(".")[0]];
+    if (row === undefined) return;
+    const workload = `${service}-r${row.release.number}`;
+    const isFaulty = "FAULT" in row.release.spec.template.environment;
+    hold(trigger !== "stage-failed" || isFaulty, "a sound release is not judged bad", () => id);
+    hold(trigger !== "stage-passed" || !isFaulty || row.split === 0, "a faulty release passes no stage", () => id);
+    if (state === "shifting" && trigger === "candidate-ready") {
+      const runs = rows.by(placements, "workload", workload).some((each) => each.row.report?.state.phase === "running");
+      hold(runs, "traffic shifts only to a candidate that runs", () => id);
+    }
+    if (trigger !== "routing-confirmed") return;
+    const stored = JSON.stringify(rows.get(routings, service)?.row.routing.sides);
+    for (const { box, serves, routings: own } of this.#awaited())
+      hold(
+        !serves || JSON.stringify(own[service]?.sides) === stored,
+        "a confirmed split is in every proxy",
+        () => `${box.label} is behind ${id}`,
+      );
+  }
+}

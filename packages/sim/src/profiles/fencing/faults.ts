@@ -1,0 +1,79 @@
+/** Silences that last long enough for a fence, and leaders that fail in the middle of one. */
+import type { Scene } from "../cluster/agents/scene.ts";
+import type { FencesPlan } from "../../plan/fencing.ts";
+import type { Machine } from "../workloads/machine.ts";
+
+/** Returns what ends it. */
+type Silence = (machine: Machine, scene: Scene) => () => void;
+
+const silences: Readonly<Record<string, Silence>> = {
+  hungAgent: ({ box }) => box.hang(),
+  deadAgent: ({ box }) => {
+    box.kill();
+    return () => box.start();
+  },
+  powerLoss: ({ box }) => {
+    box.powerOff();
+    return () => box.start();
+  },
+  stuckDeadman: (machine) => {
+    machine.deadman.isStuck = true;
+    return machine.box.hang();
+  },
+  pausedMachine: (machine, scene) => {
+    const [{ kernel }, wake] = [machine.box, machine.box.hang()];
+    kernel.paused = true;
+    return () => {
+      scene.cluster.world.resume(kernel);
+      wake();
+    };
+  },
+};
+
+/** Some silences outlast the other faults. Returns what ends those. */
+export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonly Machine[]): () => void {
+  const { cluster } = scene;
+  const [draw, lasting] = [cluster.stream("fences/silences"), new Array<() => void>()];
+  const exposed = () => machines.filter(({ box }) => !box.spared && box.process?.paused === false);
+  scene.repeat("silences", plan.silencesPerS, () => {
+    const busy = exposed().filter(({ programs }) => programs.singletons.length > 0);
+    if (busy.length === 0) return;
+    const machine = draw.pick(busy);
+    const [kind, silence] = draw.pick(Object.entries(silences).filter(([name]) => mayBefall(machine, name)));
+    scene.count(kind);
+    machine.box.tell(`falls silent: ${kind}`);
+    const end = silence(machine, scene);
+    if (draw.chance(0.3)) lasting.push(end);
+    else scene.beforeEnd(draw.between(8_000, draw.pick([25_000, 80_000])), end);
+  });
+  scene.repeat("mass silences", plan.massSilencesPerS, () => {
+    const [share, ms] = [draw.between(0.4, 1), draw.between(12_000, 45_000)];
+    scene.count("massSilences");
+    for (const { box } of exposed().filter(() => draw.chance(share))) {
+      box.tell("is cut off with others");
+      box.cutUntil.in = box.cutUntil.out = Math.min(cluster.world.now + ms + draw.around(3_000), cluster.faultsEndAt);
+    }
+  });
+  return () => lasting.splice(0).forEach((end) => end());
+}
+
+/** No hypervisor is beneath a hardware watchdog. */
+const mayBefall = ({ watchdog }: Machine, kind: string): boolean => kind !== "pausedMachine" || watchdog?.virtual !== false;
+
+/** Within a few round trips from now. */
+export function strikeLeader(scene: Scene, { leaderFaults }: FencesPlan, step: string): void {
+  const { cluster } = scene;
+  const [{ world }, draw, node] = [cluster, cluster.stream("fences/leaders"), cluster.leader()?.node];
+  if (node === undefined || scene.plan.calm || !draw.chance(leaderFaults)) return;
+  world.after(draw.around(2 * cluster.plan.network.meanMs), null, "fence", () => {
+    const [{ process }, fate] = [node, draw.pick(["killed", "frozen", "cutOff"])];
+    if (!scene.hasFaults || process?.paused !== false) return;
+    scene.count(`leaders.${fate}`);
+    scene.count(`leaders.at${step}`);
+    if (fate === "killed") return node.crash(`is killed after ${step}`);
+    if (fate === "cutOff") return cluster.cutOff(node);
+    world.tell(node.name, `freezes after ${step}`);
+    process.paused = true;
+    scene.beforeEnd(draw.between(2_000, 30_000), () => world.resume(process));
+  });
+}

@@ -1,0 +1,60 @@
+/** The guards of docs/internals/fences.md, written a second time as scans of the committed rows. */
+import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state";
+import type { Hold } from "@aether/core/internal/fencing/fence/events";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { fencings } from "@aether/core/internal/fencing/levels/state";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { templateOf } from "@aether/core/internal/workloads/placement/decide";
+import { defaultPool, pools } from "@aether/core/internal/workloads/pool/state";
+import { hasProof, placed, wanted } from "../workloads/rows.ts";
+import { isInstalled } from "../../world/names.ts";
+
+export const isSilent = (row: AgentRow | undefined): boolean => row?.contact === "suspected" || row?.contact === "lost";
+
+/** All that stand against the node's fence. */
+export function holdsOf(rows: World, node: string): readonly Hold[] {
+  const isAutomatic = rows.get(fences, node)?.row.cause !== "operator";
+  const duty = rows.get(agents, node)?.row.duty;
+  const heardIn = rows.get(agents, node)?.row.report?.stamp.epoch.generation;
+  const stands: Record<Hold, boolean> = {
+    lock: (rows.get(fencings, node)?.row.lock ?? null) !== null,
+    quorum: rows.get(members, node) !== undefined && !hasQuorumWithout(rows, node),
+    // No simulated operator uses `node power`.
+    boot: false,
+    recovery: isAutomatic && heardIn !== undefined && heardIn !== currentGeneration(rows)?.generation,
+    maintenance: isAutomatic && (duty === "draining" || duty === "decommissioned"),
+    stay: isAutomatic && placed(rows, { node, stay: true, ...wanted }).length > 0,
+    pool: isAutomatic && isMassSilence(rows),
+  };
+  return (Object.keys(stands) as Hold[]).filter((hold) => stands[hold]);
+}
+
+/** What the node's present box carries that could run elsewhere. Of a box that was given up only singletons count. */
+export function strandedOn(rows: World, node: string) {
+  const row = rows.get(agents, node)?.row;
+  if (row === undefined || row.vacated) return [];
+  return placed(rows, { node, incarnation: row.incarnation, ended: null }).filter(
+    (each) =>
+      each.workloadType !== "daemon" &&
+      each.stay !== true &&
+      (row.left || row.revoked ? each.singleton === true : templateOf(rows, each)?.volumes.length === 0),
+  );
+}
+
+function isMassSilence(rows: World): boolean {
+  const { fenceGuardNodes, fenceGuardPercent } = rows.get(pools, "default")?.row ?? defaultPool;
+  const onDuty = [...rows.all(agents)].filter(
+    ({ id, row }) => !isInstalled(id) && row.duty === "on-duty" && !row.revoked && !hasProof(rows, id, row.incarnation),
+  );
+  const silent = onDuty.filter(({ row }) => isSilent(row)).length;
+  return silent >= fenceGuardNodes && silent / onDuty.length > fenceGuardPercent / 100;
+}
+
+function hasQuorumWithout(rows: World, node: string): boolean {
+  const voters = [...rows.all(members)].filter(({ row }) => !row.left && (row.duty !== "joining" || row.retired.length > 0));
+  const isFenced = (id: string): boolean => id === node || ["acting", "proven"].includes(rows.get(fences, id)?.row.state ?? "");
+  const left = voters.filter(({ id, row }) => row.contact === "reachable" && row.duty !== "joining" && !isFenced(id));
+  return left.length > voters.length / 2;
+}

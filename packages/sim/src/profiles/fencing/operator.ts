@@ -1,0 +1,116 @@
+/** Declares levels, and fences, cancels, locks and confirms by hand. All that it declares and states is true. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { CancelFence, ConfirmFence, RequestFence } from "@aether/core/internal/fencing/fence/commands";
+import { fences } from "@aether/core/internal/fencing/fence/state";
+import { LockFencing, SetFenceLevels, UnlockFencing } from "@aether/core/internal/fencing/levels/commands";
+import type { Level } from "@aether/core/internal/fencing/levels/levels";
+import { fencings } from "@aether/core/internal/fencing/levels/state";
+import type { Scene } from "../cluster/agents/scene.ts";
+import type { FencesPlan } from "../../plan/fencing.ts";
+import { machineOf, type Machine } from "../workloads/machine.ts";
+import { placed } from "../workloads/rows.ts";
+import type { Stream } from "../../world/stream.ts";
+import { holdsOf, isSilent, strandedOn } from "./guards.ts";
+import { bmcOf } from "./switches.ts";
+
+const because = { because: "simulated" };
+const byWatchdog = { type: "lease", by: "watchdog" } as const;
+
+export class FenceOperator {
+  readonly #scene: Scene;
+  readonly #machines: readonly Machine[];
+  readonly #draw: Stream;
+
+  constructor(scene: Scene, machines: readonly Machine[]) {
+    [this.#scene, this.#machines, this.#draw] = [scene, machines, scene.cluster.stream("fences/operator")];
+  }
+
+  start({ ordersPerS }: FencesPlan): void {
+    const [scene, draw, { cluster }] = [this.#scene, this.#draw, this.#scene];
+    const orders: readonly ((node: string) => void)[] = [
+      (node) => cluster.order(RequestFence.of(node, because)),
+      (node) => cluster.order(RequestFence.of(draw.pick([node, draw.pick(cluster.nodes).name]), because)),
+      (node) => cluster.order(CancelFence.of(node, because)),
+      (node) => this.#confirm(node),
+      (node) => {
+        cluster.order(LockFencing.of(node, because));
+        scene.beforeEnd(draw.around(15_000), () => cluster.order(UnlockFencing.of(node, {})));
+      },
+    ];
+    scene.repeat("fence orders", ordersPerS, () => {
+      const all = this.#machines.flatMap(({ box }) => (box.spared ? [] : box.name));
+      const open = all.filter((node) => this.#stateOf(node) !== "closed");
+      if (all.length > 0) draw.pick(orders)(draw.pick(open.length > 0 && draw.chance(0.6) ? open : all));
+    });
+  }
+
+  /** Once, so a box whose order is lost keeps the defaults. */
+  declareLevels(node: string): void {
+    const [{ cluster }, machine] = [this.#scene, this.#machineOf(node)];
+    if (machine === undefined) return;
+    const [bmc, deadBmc] = [bmcOf(machine.box), bmcOf({ label: `nobody-${node}` })];
+    const choices: readonly (readonly Level[] | null)[] = [
+      [bmc],
+      [deadBmc, bmc],
+      null,
+      ...(machine.watchdog?.virtual === true
+        ? [[bmc], [deadBmc]]
+        : [
+            [bmc, byWatchdog],
+            [deadBmc, byWatchdog],
+            [byWatchdog, bmc],
+          ]),
+    ];
+    cluster.order(
+      SetFenceLevels.of(node, { levels: cluster.plan.agents?.jitter === undefined ? this.#draw.pick(choices) : [bmc] }),
+    );
+  }
+
+  /** Does only what needs a person. Returns what still waits for a proof. */
+  attend(): readonly string[] {
+    const { rows, cluster } = this.#scene;
+    const isPending = (node: string): boolean => ["requested", "acting", "unproven"].includes(this.#stateOf(node));
+    for (const { name } of cluster.nodes) if (isPending(name)) cluster.order(CancelFence.of(name, because));
+    return this.#scene.boxRows.flatMap(({ id, row }) => {
+      const wasReplaced = placed(rows, { node: id, ended: null }).some(({ incarnation }) => incarnation !== row.incarnation);
+      const isDown = this.#machineOf(id)?.box.process?.paused !== false;
+      if (!wasReplaced && !isPending(id) && !(isDown && strandedOn(rows, id).length > 0)) return [];
+      // What is left after a proof has outlasted the lease.
+      const isBlocked =
+        ["cancelled", "proven"].includes(this.#stateOf(id)) || holdsOf(rows, id).length > 0 || !this.#canProve(id);
+      if (wasReplaced || (isBlocked && row.contact === "lost")) this.#confirm(id);
+      else if (isBlocked && (row.vacated || !isSilent(row)) && rows.get(fences, id)?.row.cause === "operator")
+        cluster.order(CancelFence.of(id, because));
+      return `${id} is ${row.contact}, and its fence ${this.#stateOf(id)}`;
+    });
+  }
+
+  /** It unplugs every box of the name that is silent or was replaced, and then says so. */
+  #confirm(node: string): void {
+    const row = this.#scene.rows.get(agents, node)?.row;
+    for (const { box } of this.#machines) {
+      if (box.name !== node || !box.isOn || (box.key === row?.key && !isSilent(row))) continue;
+      box.tell("is unplugged");
+      box.powerOff();
+      if (this.#scene.hasFaults) box.at(this.#draw.between(5_000, 40_000), () => box.start());
+    }
+    this.#scene.cluster.order(ConfirmFence.of(node, because));
+  }
+
+  #canProve(node: string): boolean {
+    const [{ rows }, machine] = [this.#scene, this.#machineOf(node)];
+    if (machine === undefined) return false;
+    const [declared, agent] = [rows.get(fencings, node)?.row, rows.get(agents, node)?.row];
+    const hasWatchdog = machine.watchdog?.virtual === false && agent?.report !== null && agent?.vacated === false;
+    const levels = (declared?.key === machine.box.key ? declared.levels : null) ?? [byWatchdog];
+    return levels.some((level) => (level.type === "redfish" ? level.url === bmcOf(machine.box).url : hasWatchdog));
+  }
+
+  #stateOf(node: string): string {
+    return this.#scene.rows.get(fences, node)?.row.state ?? "closed";
+  }
+
+  #machineOf(node: string): Machine | undefined {
+    return machineOf(this.#scene.rows, this.#machines, node);
+  }
+}

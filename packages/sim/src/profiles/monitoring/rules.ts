@@ -1,0 +1,170 @@
+/** What must hold of alerts and of the messages about them. It reads events, samples and messages, and nothing of the judge. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { alerts } from "@aether/core/internal/monitoring/alert/state";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Notification } from "@aether/core/internal/monitoring/receiver/text";
+import type { Scene } from "../cluster/agents/scene.ts";
+import { hold } from "../../checks/violation.ts";
+import type { Telemetry } from "./telemetry.ts";
+
+export const cpuRule = { forMs: 15_000, clearMs: 5_000 };
+export const receiverSeverities = { all: "warning", night: "critical" } as const;
+/** The default thresholds, and the first less its band. */
+const [warning, critical, well] = [75, 90, 70];
+
+/** Indexes of entries. */
+interface History {
+  raisedAt: number;
+  severity: unknown;
+  isSilenced: boolean;
+  isAcknowledged: boolean;
+  readonly news: number[];
+  readonly ends: number[];
+  /** The newest news of which each receiver must hear, unless a silence has come since. */
+  owed: Partial<Record<string, number>>;
+}
+
+interface Told {
+  readonly index: number;
+  readonly as: "firing" | "resolved";
+}
+
+export class AlertRules {
+  readonly #scene: Scene;
+  readonly #telemetry: Telemetry;
+  readonly #histories = new Map<string, History>();
+  readonly #losses = new Map<string, number>();
+  readonly #lost = new Set<string>();
+  /** By index: the receiver and its message. */
+  readonly #ordered = new Map<number, string>();
+  readonly #arrived = new Set<string>();
+  /** By receiver and alert. */
+  readonly #told = new Map<string, Told[]>();
+
+  constructor(scene: Scene, telemetry: Telemetry) {
+    [this.#scene, this.#telemetry] = [scene, telemetry];
+  }
+
+  committed(events: readonly DomainEvent[], index: number): void {
+    for (const event of events) {
+      const { type, id } = event;
+      if (type === "AgentLost") this.#lost.add(id);
+      if (type === "AgentReturned" || type === "AgentJoined") this.#lost.delete(id);
+      // A drained node may be silent. Back on duty, it is missed again.
+      if (type === "AgentLost" || (type === "AgentDrainCancelled" && this.#lost.has(id)))
+        this.#losses.set(id, (this.#losses.get(id) ?? 0) + 1);
+      if (type === "NotificationOrdered") this.#ordered.set(index, JSON.stringify([id, event["message"]]));
+      if (!type.startsWith("Alert") || type.startsWith("AlertRule")) continue;
+      const history = this.#histories.get(id) ?? {
+        raisedAt: 0,
+        severity: null,
+        isSilenced: false,
+        isAcknowledged: false,
+        news: [],
+        ends: [],
+        owed: {},
+      };
+      this.#histories.set(id, history);
+      this.#checkEvidence(event, history);
+      this.#record(event, history, index);
+    }
+  }
+
+  #checkEvidence({ type, id, why }: DomainEvent, { raisedAt, ends }: History): void {
+    const [rule, node = ""] = id.split(":");
+    const readings = this.#telemetry.seen.map((rounds) =>
+      rounds.flatMap(({ at, cpu }) => (cpu.has(node) ? { at, value: cpu.get(node) ?? 0 } : [])),
+    );
+    if (type === "AlertRaised" && rule === "node-lost")
+      hold(ends.length < (this.#losses.get(node) ?? 0), "one loss raises one alert", () => id);
+    if (rule !== "cpu") return;
+    const hasLasted = readings.some((all) =>
+      all.some(({ at }, last) => {
+        const first = all[all.findLastIndex(({ value }, place) => place <= last && value < well) + 1];
+        return at >= raisedAt && first !== undefined && at - first.at >= cpuRule.forMs;
+      }),
+    );
+    if (type === "AlertRaised") hold(hasLasted, "a threshold alert has lasted for its time", () => id);
+    const wasWell = readings.flat().some(({ at, value }) => at >= raisedAt && value < well);
+    if (type === "AlertResolved" && why === "well") hold(wasWell, "only a sample beyond the band resolves an alert", () => id);
+  }
+
+  #record({ type, severity, silenced }: DomainEvent, history: History, index: number): void {
+    const isWorse =
+      type === "AlertRaised" || (type === "AlertChanged" && history.severity === "warning" && severity === "critical");
+    const isNews = isWorse || (type === "AlertUnsilenced" && !history.isAcknowledged);
+    if (type === "AlertRaised") [history.raisedAt, history.isSilenced] = [this.#scene.cluster.world.now, silenced === true];
+    if (type === "AlertSilenced") [history.isSilenced, history.owed] = [true, {}];
+    if (type === "AlertUnsilenced") history.isSilenced = false;
+    if (type === "AlertAcknowledged" || isWorse) history.isAcknowledged = !isWorse;
+    if (type === "AlertResolved") history.ends.push(index);
+    history.severity = severity ?? history.severity;
+    if (isNews) history.news.push(index);
+    if (!isNews || history.isSilenced) return;
+    for (const [name, least] of Object.entries(receiverSeverities))
+      if (least === "warning" || history.severity === least) history.owed[name] = index;
+  }
+
+  sent({ key, receiver, message }: Notification, arrives: boolean): void {
+    const index = Number(key.split("-").at(-1));
+    hold(
+      this.#ordered.get(index) === JSON.stringify([receiver, message]),
+      "a message is sent as it was committed, under its key",
+      () => key,
+    );
+    if (!arrives) return;
+    if (this.#arrived.has(key)) {
+      this.#scene.count("repeatedKeys");
+      // At its end a calm run too is cut down to a quorum, which may replace the leader.
+      const { plan, hasFaults } = this.#scene;
+      return hold(!plan.calm || !hasFaults, "without faults no message is sent again", () => key);
+    }
+    this.#arrived.add(key);
+    for (const group of message.groups)
+      for (const as of ["firing", "resolved"] as const)
+        for (const id of group[as].subjects.map((subject) => `${group.rule}:${subject}`)) {
+          const told = this.#told.get(`${receiver} ${id}`) ?? [];
+          const before = Math.max(0, ...told.map((one) => (one.index < index ? one.index : 0)));
+          const { news = [], ends = [] } = this.#histories.get(id) ?? {};
+          const isNew = (as === "firing" ? news : ends).some((at) => at > before && at < index);
+          hold(isNew, "nothing is told twice", () => `${receiver} hears again that ${id} is ${as}, in ${key}`);
+          this.#told.set(`${receiver} ${id}`, [...told, { index, as }]);
+        }
+  }
+
+  /** Once the values stay as they are. */
+  wrongAlerts(): readonly string[] {
+    const { rows } = this.#scene;
+    return [...rows.all(agents)].flatMap(({ id: node, row }) => {
+      const isActive = row.key !== null && !row.left && !row.revoked;
+      const cpu = isActive ? (this.#telemetry.cpu.get(node) ?? 0) : 0;
+      const isLost = isActive && row.contact === "lost" && row.duty !== "decommissioned" && row.duty !== "shutting-down";
+      const wanted = {
+        cpu: cpu >= critical ? ["critical"] : cpu >= warning ? ["warning"] : cpu >= well ? ["warning", "none"] : ["none"],
+        "node-lost": [isLost ? "warning" : "none"],
+      };
+      return Object.entries(wanted).flatMap(([rule, allowed]) => {
+        const alert = rows.get(alerts, `${rule}:${node}`)?.row;
+        const is = alert?.resolved === null ? alert.severity : "none";
+        // One that has flapped is held for longer than a run lasts.
+        const isHeld = is !== "none" && (alert?.rises.length ?? 0) > 3 && !allowed.includes("critical");
+        return allowed.includes(is) || isHeld ? [] : `${rule}:${node} is ${is}, not ${allowed.join(" or ")}`;
+      });
+    });
+  }
+
+  untold(): readonly string[] {
+    return [...this.#histories].flatMap(([id, { owed }]) =>
+      Object.keys(receiverSeverities).flatMap((receiver) => {
+        const last = this.#told
+          .get(`${receiver} ${id}`)
+          ?.toSorted((a, b) => a.index - b.index)
+          .at(-1);
+        if ((last?.index ?? 0) < (owed[receiver] ?? 0)) return `${receiver} has not heard of ${id} at ${owed[receiver]}`;
+        return last?.as === "firing" && this.#scene.rows.get(alerts, id)?.row.resolved !== null
+          ? `${receiver} has not heard that ${id} is resolved`
+          : [];
+      }),
+    );
+  }
+}

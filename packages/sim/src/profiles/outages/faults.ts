@@ -1,0 +1,67 @@
+/** Members that are away for minutes, an entrance that is, and what crashes meanwhile. */
+import type { Scene } from "../cluster/agents/scene.ts";
+import type { Proxy } from "../delivery/proxy.ts";
+import type { OutagesPlan } from "../../plan/outages.ts";
+import type { Machine } from "../workloads/machine.ts";
+
+export function injectOutages(scene: Scene, plan: OutagesPlan, machines: readonly Machine[], proxies: readonly Proxy[]): void {
+  const { forMs } = scene.cluster.plan;
+  const draw = scene.cluster.stream("outages/crashes");
+  for (const { from, share } of plan.losses) scene.beforeEnd(from * forMs, () => loseQuorum(scene, share * forMs));
+  if (plan.exile) scene.beforeEnd(0.05 * forMs, () => exile(scene, proxies));
+  scene.repeat("instance crashes", plan.crashesPerS, () => {
+    const all = machines.flatMap(({ programs }) =>
+      programs.running.map(
+        ({ id }) =>
+          () =>
+            programs.crash(id),
+      ),
+    );
+    if (all.length > 0) draw.pick(all)();
+  });
+  scene.repeat("proxy crashes", plan.crashesPerS, () => {
+    const serving = proxies.filter(({ serves }) => serves);
+    if (serving.length > 0) draw.pick(serving).crash();
+  });
+}
+
+function loseQuorum(scene: Scene, ms: number): void {
+  const { cluster } = scene;
+  const { world, nodes } = cluster;
+  const draw = cluster.stream("outages/quorum");
+  const kind = draw.pick(["mostDead", "allDead", "frozen", "split"] as const);
+  const shuffled = nodes.map((node) => ({ node, place: draw.next() })).toSorted((a, b) => a.place - b.place);
+  const struck = shuffled.slice(kind === "mostDead" ? Math.floor((nodes.length - 1) / 2) : 0).map(({ node }) => node);
+  const until = Math.min(world.now + ms, cluster.faultsEndAt);
+  scene.count(kind);
+  world.tell("world", `the quorum is lost for ${(ms / 1_000).toFixed(0)} s: ${kind}`);
+  // Other faults end by healing, waking and starting, so this one is made again and again.
+  const strike = (): void => {
+    const isOver = world.now >= until;
+    for (const node of struck) {
+      if (kind === "split") for (const { name } of nodes) if (!isOver) cluster.network.cut(node.name, name);
+      if (kind === "frozen" && node.process !== null) {
+        if (isOver) world.resume(node.process);
+        else node.process.paused = true;
+      }
+      if (kind !== "mostDead" && kind !== "allDead") continue;
+      node.isOn = isOver;
+      if (!isOver) node.crash("is killed with the quorum");
+    }
+    if (!isOver) world.after(Math.min(500, until - world.now), null, "outage", strike);
+    else if (kind === "split") cluster.network.heal();
+  };
+  strike();
+}
+
+/** It still reaches the instances, so its old routes do the most harm. */
+function exile(scene: Scene, proxies: readonly Proxy[], found?: Proxy): void {
+  if (!scene.hasFaults) return;
+  const proxy = found ?? proxies.find(({ inUse }) => inUse.length > 0);
+  if (proxy !== undefined) proxy.box.cutUntil.in = proxy.box.cutUntil.out = scene.cluster.faultsEndAt;
+  if (proxy !== found) {
+    scene.count("exiles");
+    proxy?.box.tell("is cut off until the faults end");
+  }
+  scene.beforeEnd(1_000, () => exile(scene, proxies, proxy));
+}

@@ -1,0 +1,181 @@
+/** What must go on whatever the members do. It looks at programs, proxies and names, and never at who leads or who has a lease. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { EntranceView } from "@aether/core/internal/delivery/ingress/settings";
+import type { Routing } from "@aether/core/internal/delivery/routing/spec";
+import { endpoints } from "@aether/core/internal/delivery/discovery/state";
+import { thingsOf } from "@aether/node/internal/agent/delivery/ingress/things";
+import type { Orders } from "@aether/node/internal/agent/ports";
+import { placementsOf } from "@aether/node/internal/agent/workloads/tasks/view";
+import type { Box } from "../cluster/agents/box.ts";
+import type { Scene } from "../cluster/agents/scene.ts";
+import { hold } from "../../checks/violation.ts";
+import type { Proxy } from "../delivery/proxy.ts";
+import type { Machine } from "../workloads/machine.ts";
+import type { Program } from "../workloads/programs.ts";
+import type { Site } from "./site.ts";
+
+/** How long each may be wrong. A restart waits up to 4 s, and 5 s for its secrets; after a fault of the disk 5 s more. */
+const graceMs = { served: 5_000, checked: 8_000, restarted: 30_000, named: 2_000 };
+/** By then a broadcast is on a sound disk. */
+const savedMs = 20_000;
+
+interface Target {
+  readonly id: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+const workloadOf = (placement: string): string => placement.split(".")[0] ?? "";
+const weighted = (routing: Routing | undefined): readonly Target[] =>
+  routing?.sides.flatMap(({ weight, instances }) => (weight > 0 ? instances : [])) ?? [];
+
+/** Undefined unless its agent can act. */
+const ordersOf = ({ agent, process }: Box): Orders | undefined => (process?.paused === false ? agent?.orders : undefined);
+
+export class OutageRules {
+  readonly #scene: Scene;
+  readonly #sites: readonly Site[];
+  readonly #machines: readonly Machine[];
+  readonly #proxies: readonly Proxy[];
+  /** By rule: what is wrong, and since when. */
+  readonly #wrong = new Map<string, ReadonlyMap<string, number>>();
+  readonly #tokens = new Map<string, number>();
+  #listening = new Map<string, Program>();
+
+  constructor(scene: Scene, sites: readonly Site[], machines: readonly Machine[], proxies: readonly Proxy[]) {
+    [this.#scene, this.#sites, this.#machines, this.#proxies] = [scene, sites, machines, proxies];
+  }
+
+  /** Call it every second. */
+  check(): void {
+    this.#listening = new Map(this.#machines.flatMap(({ programs }) => programs.listening));
+    const entrances = this.#proxies.flatMap((proxy) => this.#routesOf(proxy));
+    this.#within(
+      graceMs.served,
+      "a healthy instance behind a healthy entrance is served",
+      entrances.flatMap(({ label, listed, routed }) =>
+        listed.flatMap((one) => (this.#isHealthy(one) && !routed.some(({ id }) => id === one.id) ? `${one.id} at ${label}` : [])),
+      ),
+    );
+    this.#within(
+      graceMs.checked,
+      "an entrance without members takes a dead instance out",
+      entrances
+        .filter(({ isAlone, listed }) => isAlone && listed.some((one) => this.#isHealthy(one)))
+        .flatMap(({ label, routed }) => routed.flatMap((one) => (this.#listenerOf(one) ? [] : `${one.id} at ${label}`))),
+    );
+    this.#within(
+      graceMs.restarted,
+      "a crashed instance comes back",
+      this.#sites.flatMap((site) => this.#crashedOn(site)),
+    );
+    this.#within(
+      graceMs.named,
+      "a name answers until it is withdrawn",
+      this.#sites.flatMap((site) => this.#forgottenOn(site)),
+    );
+    this.#checkStrangers();
+    this.#checkSecrets();
+  }
+
+  /** After the faults. */
+  wrongNames(): readonly string[] {
+    const listed = Array.from(this.#scene.rows.all(endpoints), ({ id }) => id);
+    const running = [...this.#listening.values()].map(({ task }) => task.id);
+    return this.#sites
+      .filter(({ box }) => !box.retired)
+      .flatMap(({ box, directory }) => {
+        const known = [...new Set([...listed, ...running].map(workloadOf))].flatMap(
+          (name) => directory?.instancesOf(name, null) ?? [],
+        );
+        const ids = known.map(({ id }) => id);
+        const wrong = [...running, ...ids].filter((id) => running.includes(id) !== ids.includes(id));
+        return wrong.map((id) => `${box.label} is wrong about ${id}`);
+      });
+  }
+
+  /** An entrance is healthy while its agent can act, its proxy is not slow, and the last view that it got has it open. */
+  #routesOf({ box, isSlow, routings }: Proxy) {
+    const orders = ordersOf(box);
+    const own = orders?.view.things[`entrance/${box.name}`] as EntranceView | undefined;
+    if (orders?.carries !== true || own?.closing !== false || isSlow) return [];
+    const isAlone = orders.leaseUntil <= box.now();
+    return Object.entries(thingsOf<Routing>(orders.view, "routing")).map(([name, routing]) => {
+      const [listed, routed] = [weighted(routing), weighted(routings[name])];
+      if (isAlone && routed.some((one) => this.#isHealthy(one))) this.#scene.count("secondsServedAlone");
+      if (isAlone && routed.length > 0 && routed.length < listed.length) this.#scene.count("secondsWithInstancesOut");
+      return { label: box.label, isAlone, listed, routed };
+    });
+  }
+
+  /** After a boot an instance with secrets waits for a leader, and so may a singleton. */
+  #crashedOn({ box, starts }: Site): readonly string[] {
+    const orders = ordersOf(box);
+    if (orders?.carries !== true || box.diskFault !== null) return [];
+    const running = this.#machines.find((machine) => machine.box === box)?.programs.running ?? [];
+    return [...placementsOf(orders.view)].flatMap(([id, one]) => {
+      const start = starts.get(id);
+      const isOwed = one.wanted === "running" && one.template.restart.when === "always" && start?.boot === box.boot;
+      return isOwed && !running.some((task) => task.id === id) ? `${id} on ${box.label} after start ${start.count}` : [];
+    });
+  }
+
+  #forgottenOn({ box, learned, directory }: Site): readonly string[] {
+    const { now } = this.#scene.cluster.world;
+    const isUnsure = box.diskFault !== null || ordersOf(box) === undefined || box.actsSince >= now - 1_000;
+    for (const [thing, at] of learned) if (isUnsure && at > now - savedMs) learned.delete(thing);
+    if (ordersOf(box) === undefined) return [];
+    return [...learned].flatMap(([thing, at]) => {
+      const id = thing.slice("endpoint/".length);
+      if (directory?.instancesOf(workloadOf(id), null).some((one) => one.id === id) !== true) return `${id} on ${box.label}`;
+      if (at < box.actsSince) this.#scene.count("secondsOfNamesFromDisk");
+      return [];
+    });
+  }
+
+  /** Nothing is held for a node that an operator has called gone, or that has said that it runs nothing. */
+  #checkStrangers(): void {
+    for (const { box, directory } of this.#sites) {
+      const row = this.#scene.rows.get(agents, box.name)?.row;
+      if (row?.key !== box.key || row.left || row.revoked || row.duty === "decommissioned") continue;
+      const routings = Object.values(this.#proxies.find((proxy) => proxy.box === box)?.routings ?? {});
+      const routed = routings.flatMap(({ sides }) => sides.flatMap(({ instances }) => instances));
+      const things = box.agent === null ? [] : [...(directory?.things.keys() ?? [])];
+      const named = [...new Set(things.map((thing) => workloadOf(thing.slice(thing.indexOf("/") + 1))))]
+        .flatMap((name) => directory?.instancesOf(name, null) ?? [])
+        .flatMap(({ id, host, ports }) => ports.map(({ port }) => ({ id, host, port })));
+      for (const [what, targets] of Object.entries({ route: routed, name: named }))
+        for (const target of targets) {
+          const { id = target.id } = this.#listenerOf(target)?.task ?? {};
+          const why = (): string => `${box.label} has ${target.id} at ${target.host}:${target.port}, where ${id} listens`;
+          hold(workloadOf(id) === workloadOf(target.id), `a stale ${what} never reaches a stranger`, why);
+        }
+    }
+  }
+
+  #checkSecrets(): void {
+    for (const { starts } of this.#sites)
+      for (const [id, { token }] of starts) {
+        if (token === undefined) continue;
+        const before = this.#tokens.get(id) ?? 1;
+        hold(Number(token) >= before, "an instance never gets an older secret", () => `${id} gets "${token}" after ${before}`);
+        this.#tokens.set(id, Number(token));
+      }
+  }
+
+  #listenerOf({ host, port }: Target): Program | undefined {
+    return this.#listening.get(`${host}:${port}`);
+  }
+
+  #isHealthy(target: Target): boolean {
+    const program = this.#listenerOf(target);
+    return program?.task.id === target.id && !program.hangs;
+  }
+
+  #within(ms: number, rule: string, wrong: readonly string[]): void {
+    const [{ now }, before] = [this.#scene.cluster.world, this.#wrong.get(rule)];
+    const since = new Map(wrong.map((what) => [what, before?.get(what) ?? now]));
+    this.#wrong.set(rule, since);
+    for (const [what, at] of since) hold(now - at <= ms, rule, () => `not for ${ms} ms: ${what}`);
+  }
+}

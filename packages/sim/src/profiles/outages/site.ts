@@ -1,0 +1,137 @@
+/** What a box has beside supervisor and entrance: an address, ports with the product's holds, and the product's names and secrets. */
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
+import { AgentFolder } from "@aether/node/internal/agent/folder";
+import type { AgentDisk } from "@aether/node/internal/agent/host";
+import { Directory, type Changes } from "@aether/node/internal/agent/delivery/dns/directory";
+import { EndpointsFile } from "@aether/node/internal/agent/delivery/dns/endpoints-file";
+import { PortHolds } from "@aether/node/internal/agent/workloads/resources/port-holds";
+import { withSecrets } from "@aether/node/internal/agent/workloads/resources/secrets";
+import { TaskSecrets } from "@aether/node/internal/agent/workloads/resources/task-secrets";
+import type { Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
+import type { WorkPorts } from "@aether/node/internal/agent/workloads/tasks/ports";
+import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
+import type { Scene } from "../cluster/agents/scene.ts";
+import type { Machine } from "../workloads/machine.ts";
+
+const firstPort = 20_000;
+
+/** The product looks for a node's own files of secrets under the path, and finds none. */
+class Folder extends AgentFolder {
+  readonly #files: Map<string, unknown>;
+  readonly #write: WorkHost["write"];
+
+  constructor(files: Map<string, unknown>, write: WorkHost["write"]) {
+    super("/dev/null", {} as AgentDisk);
+    [this.#files, this.#write] = [files, write];
+  }
+
+  override save = (file: string, content: unknown): Promise<void> => this.#write(() => this.#files.set(file, content));
+  override read = async <T>(file: string): Promise<T | null> => (this.#files.get(file) as T | undefined) ?? null;
+}
+
+/** Only for a task that stays does the copy of its secrets go through the folder. Here that folder lasts for one boot, as a run folder does. */
+const staying = (task: Task): Task => ({ ...task, template: { ...task.template, stay: true } });
+
+export interface Start {
+  readonly boot: string;
+  readonly count: number;
+  /** Its variable TOKEN. */
+  readonly token: string | undefined;
+}
+
+export class Site {
+  readonly box: Box;
+  readonly host: string;
+  /** Of the agent's latest process. */
+  directory: Directory | undefined;
+  /** When each endpoint was broadcast to this box, unless it was withdrawn since or the disk may have missed it. */
+  readonly learned = new Map<string, number>();
+  /** The latest of each placement. */
+  readonly starts = new Map<string, Start>();
+  readonly #scene: Scene;
+  readonly #disk = new Map<string, unknown>();
+  readonly #memories = new Map<string, Map<string, unknown>>();
+
+  constructor(scene: Scene, box: Box) {
+    [this.#scene, this.box, this.host] = [scene, box, `192.0.2.${scene.count("sites")}`];
+  }
+
+  /** For one process of the agent. */
+  open(host: WorkHost, fetchSecrets: (references: readonly string[]) => Promise<readonly FetchedSecret[]>) {
+    const folder = new Folder(this.#disk, host.write);
+    const memory = this.#memories.get(host.boot) ?? new Map<string, unknown>();
+    this.#memories.set(host.boot, memory);
+    const runFolder = new Folder(memory, async (change) => void change());
+    const secrets = new TaskSecrets({ log: host.log, folder: runFolder, key: this.box.key, fetchSecrets });
+    const holds = new PortHolds({ ...host, folder });
+    const directory = (this.directory = new Directory(() => undefined));
+    const file = new EndpointsFile({ ...host, folder }, directory);
+    const loaded = Promise.all([holds.load(), file.load()]);
+    const hooks: Omit<BoxWork, "work" | "topics"> = {
+      onHorizon: (horizon) => void (holds.confirm(horizon) && this.#scene.count("portsFreed")),
+      onBroadcast: (changes) => {
+        this.#learn(changes);
+        directory.take(changes);
+        file.changed();
+      },
+    };
+    const equip = (ports: WorkPorts, machine: Machine): WorkPorts => {
+      const claims = new Map(Array.from(machine.records, ([id, { task }]) => [id, Object.values(task?.ports ?? {})]));
+      const resources: WorkPorts["resources"] = {
+        ...ports.resources,
+        acquire: async (id, assignment, signal) => {
+          const [task] = await Promise.all([ports.resources.acquire(id, assignment, signal), loaded]);
+          return { ...task, host: this.host, ports: this.#assign(task, claims, holds) };
+        },
+        inputsOf: (task) => this.#inputsOf(task, secrets),
+        release: async (id, task) => {
+          await loaded;
+          if (task !== undefined) await holds.hold(task, task.ports);
+          claims.delete(id);
+          secrets.forget(id);
+        },
+      };
+      return {
+        ...ports,
+        resources,
+        secrets: { fetchSecrets: (task) => secrets.fetch(staying(task)), rewriteOf: async () => null },
+      };
+    };
+    return { hooks, equip };
+  }
+
+  /** The product draws among thousands. Here the lowest one is taken, so that a port which is free too early is given away at once. */
+  #assign(task: Task, claims: Map<string, readonly number[]>, holds: PortHolds): Task["ports"] {
+    claims.delete(task.id);
+    const taken = new Set([...claims.values()].flat());
+    const assigned = task.template.ports.map(({ name, host }) => {
+      let port = host ?? holds.ownedBy(task, name).find((own) => !taken.has(own));
+      for (let next = firstPort; port === undefined; next++)
+        if (!taken.has(next) && !holds.has(next)) port = next;
+        else if (!taken.has(next)) this.#scene.count("heldPortsSkipped");
+      taken.add(port);
+      return [name, port] as const;
+    });
+    claims.set(
+      task.id,
+      assigned.map(([, port]) => port),
+    );
+    return Object.fromEntries(assigned);
+  }
+
+  async #inputsOf(task: Task, secrets: TaskSecrets): ReturnType<WorkPorts["resources"]["inputsOf"]> {
+    const kept = await secrets.of(staying(task));
+    const text = task.template.environment["TOKEN"];
+    const token = text && withSecrets(text, task.tenant, kept.read);
+    await kept.seal();
+    this.starts.set(task.id, { boot: this.box.boot, count: this.#scene.count("starts"), token });
+    if (token !== undefined && this.#scene.cluster.leader() === undefined) this.#scene.count("startsWithCopiedSecrets");
+    return { environment: {}, files: [], userData: undefined };
+  }
+
+  #learn({ whole, things, removed }: Changes): void {
+    for (const thing of this.learned.keys()) if (whole || removed.includes(thing)) this.learned.delete(thing);
+    for (const thing of Object.keys(things))
+      if (thing.startsWith("endpoint/")) this.learned.set(thing, this.#scene.cluster.world.now);
+  }
+}

@@ -1,0 +1,53 @@
+/** A model of one boot's deadman and watchdog. Both act as late as the proof of the lease allows, on the box's clock. */
+import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import type { Report } from "@aether/core/internal/cluster/agent/events";
+import type { Box } from "../cluster/agents/box.ts";
+import type { Scene } from "../cluster/agents/scene.ts";
+import { hold } from "../../checks/violation.ts";
+import type { Programs } from "./programs.ts";
+
+export type Watchdog = Report["watchdog"];
+
+export class Deadman {
+  /** On the box's clock. */
+  leaseUntil = 0;
+  /** It feeds the watchdog until its time is over, but kills nothing. */
+  isStuck = false;
+  /** Tasks whose latest run was ended for lack of a lease. */
+  readonly ended = new Set<string>();
+  readonly #scene: Scene;
+  readonly #box: Box;
+  readonly #programs: Programs;
+  readonly #watchdog: Watchdog;
+
+  constructor(scene: Scene, box: Box, programs: Programs, watchdog: Watchdog) {
+    [this.#scene, this.#box, this.#programs, this.#watchdog] = [scene, box, programs, watchdog];
+  }
+
+  renew(until: number): void {
+    if (until <= this.leaseUntil) return;
+    this.leaseUntil = until;
+    this.#box.at(until + stopMs - 1, () => this.leaseUntil === until && this.#expire());
+  }
+
+  #expire(): void {
+    const [box, until] = [this.#box, this.leaseUntil];
+    if (this.#programs.leased.length === 0) return;
+    const { cluster } = this.#scene;
+    const couldAct = box.process?.paused === false && cluster.world.now > box.actsSince + stopMs;
+    cluster.observe(() => hold(!couldAct, "a singleton ends with its lease", () => `${box.label} leaves it to the deadman`));
+    if (!this.isStuck) {
+      this.#scene.count("deadmanKills");
+      for (const { id } of this.#programs.leased) this.ended.add(id);
+      return this.#programs.killLeased();
+    }
+    if (this.#watchdog === undefined) return;
+    box.at(box.now() + this.#watchdog.timeoutMs, () => {
+      if (this.leaseUntil !== until || this.#programs.leased.length === 0) return;
+      this.#scene.count("watchdogResets");
+      box.tell("is reset by its watchdog");
+      box.powerOff();
+      box.at(10_000, () => box.start());
+    });
+  }
+}

@@ -1,0 +1,130 @@
+/** What must hold of workloads in the committed log, judged after each entry. */
+import { hash } from "node:crypto";
+import type { AuctionEvent, AuctionWon, Bid } from "@aether/core/internal/workloads/auction/events";
+import type { PlacementEvent, PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { WorkloadEvent, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
+import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
+import type { Scene } from "../cluster/agents/scene.ts";
+import { hold } from "../../checks/violation.ts";
+import {
+  idsOf,
+  isWithinQuota,
+  mayOverlap,
+  memoryOf,
+  outagesOf,
+  placed,
+  serves,
+  slotsOf,
+  takesWork,
+  wanted,
+  type Placed,
+} from "./rows.ts";
+import { hasProgram, periodMs, roomOf } from "./specs.ts";
+
+export type WorkEvent = AuctionEvent | PlacementEvent | WorkloadEvent;
+
+export class LogRules {
+  readonly #scene: Scene;
+  /** Of the one scheduled job. `open`: the run of the last due time has neither ended nor been called off. */
+  #due = { last: 0, next: 0, open: false };
+
+  constructor(scene: Scene) {
+    this.#scene = scene;
+  }
+
+  committed(events: readonly WorkEvent[]): void {
+    for (const event of events) {
+      if (event.type === "AuctionWon") this.#won(event);
+      else if (event.type === "PlacementMade") this.#made(this.#placement(event.id));
+      else if (event.type === "PlacementStopOrdered") this.#stopped(event);
+      else if (event.type === "WorkloadRunDue") this.#runDue(event);
+      else if (event.type === "WorkloadScheduled") this.#due = { ...this.#due, next: event.next, open: false };
+      else if (event.type === "WorkloadRunEnded") this.#runEnded(event.id);
+      if ("others" in event) for (const { reason } of event.others) this.#scene.count(`reason.${reason}`);
+    }
+    const isFull = (node: string): boolean => memoryOf(placed(this.#scene.rows, { node, ended: null })) === roomOf(node);
+    const isShort = events.some((one) => one.type === "AuctionFailed" && one.others.some(({ reason }) => reason === "memory"));
+    if (isShort && events.some((one) => one.type === "PlacementMade" && isFull(one.node))) this.#scene.count("lastGigabytes");
+  }
+
+  #won({ id, placement, bids }: typeof AuctionWon.Type): void {
+    const { node } = this.#placement(placement);
+    const best = bids.toSorted((a, b) => (rankOf(id, a) < rankOf(id, b) ? -1 : 1))[0];
+    const why = (): string => `${placement} goes to ${node}: ${JSON.stringify(bids)}`;
+    hold(best === bids[0] && best?.[0] === node, "a winner follows from its bids", why);
+    const [program] = this.#specOf(id).template.command;
+    hold(
+      bids.every(([name]) => takesWork(this.#scene.rows, name) && hasProgram(name, program)),
+      "only fit nodes bid",
+      why,
+    );
+    if (bids[1]?.[1] === best[1]) this.#scene.count("ties");
+  }
+
+  #made({ id, workload, slot, node, run }: Placed): void {
+    const [{ rows }, spec] = [this.#scene, this.#specOf(workload)];
+    const onNode = placed(rows, { node, ended: null });
+    const fits = memoryOf(onNode) <= roomOf(node) && onNode.filter(({ ports }) => ports !== undefined).length <= 1;
+    hold(fits, "no node is overbooked", () => `${node} has ${idsOf(onNode)}`);
+    hold(isWithinQuota(rows, spec, 0), "no auction exceeds a quota", () => id);
+    const all = placed(rows, { workload, slot, ...(mayOverlap(spec) ? wanted : { ended: null }) });
+    const most = mayOverlap(spec) && spec.type === "service" ? 2 : 1;
+    hold(all.length <= most, "an instance has no placement too many", () => idsOf(all));
+    if (all.length === 2) this.#scene.count("overlaps");
+    const before = placed(rows, { workload, slot }).at(-2);
+    const wasDone = before?.ended === "succeeded" && before.stop === null && before.report?.state.run === run && !before.retired;
+    hold(!wasDone, "what has succeeded does not run again", () => `${id} follows ${before?.id}`);
+  }
+
+  #stopped({ id, reason, by }: typeof PlacementStopOrdered.Type): void {
+    const [{ rows, cluster }, placement] = [this.#scene, this.#placement(id)];
+    const spec = this.#specOf(placement.workload);
+    this.#scene.count(`stop.${reason}`);
+    if (by !== undefined) {
+      const isWeaker = spec.type !== "daemon" && spec.priority + 10 <= this.#specOf(by).priority;
+      hold(
+        isWeaker && cluster.plan.workloads?.preemption === true,
+        "only lower priorities are preempted",
+        () => `${id} by ${by}`,
+      );
+    }
+    if ((reason === "updated" || reason === "moved") && spec.type === "service" && serves(rows, placement)) {
+      const down = outagesOf(rows, placement.workload, slotsOf(spec));
+      hold(down <= spec.maxUnavailable, "updates and moves keep the budget", () => `with ${id}, ${down} are down`);
+    }
+  }
+
+  #runDue({ dueAt, next }: typeof WorkloadRunDue.Type): void {
+    const before = this.#due;
+    const isNext = dueAt === before.next && dueAt > before.last && next === dueAt + periodMs && !before.open;
+    hold(isNext, "each due time has one run", () => `${dueAt}, then ${next}, after ${JSON.stringify(before)}`);
+    this.#due = { last: dueAt, next, open: true };
+  }
+
+  #runEnded(workload: string): void {
+    const { spec, run } = this.#rowOf(workload);
+    const hasRun = (slot: string): boolean =>
+      placed(this.#scene.rows, { workload, slot, run }).some(({ ended }) => ended === "succeeded" || ended === "failed");
+    hold(slotsOf(spec).every(hasRun), "a run ends after all its instances", () => `run ${run} of ${workload}`);
+    if (spec.schedule !== undefined) this.#due.open = false;
+  }
+
+  #placement(id: string): Placed {
+    return { ...this.#scene.rows.get(placements, id)?.row, id } as Placed;
+  }
+
+  #rowOf(workload: string): WorkloadRow {
+    return this.#scene.rows.get(workloads, workload)?.row as WorkloadRow;
+  }
+
+  #specOf(workload: string): WorkloadSpec {
+    return this.#rowOf(workload).spec;
+  }
+}
+
+/** The order of docs/how-a-node-is-chosen.md as a text: the lowest wins. */
+const rankOf = (workload: string, [node, score, siblings, margin, neighbours, wear]: Bid): string =>
+  [siblings, -score, -(margin ?? -999), neighbours, wear ?? 999].map((value) => 5_000 + value).join() +
+  hash("sha256", workload + node);

@@ -1,0 +1,123 @@
+/** What is still wrong after the faults, in words. Each list must become empty. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { defaultPool, pools } from "@aether/core/internal/workloads/pool/state";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
+import { isInstalled } from "../../world/names.ts";
+import type { Machine } from "./machine.ts";
+import { downOf, idsOf, isWithinQuota, mayOverlap, memoryOf, placed, serves, slotsOf, takesWork, type Placed } from "./rows.ts";
+import { hasProgram, roomOf, tenant } from "./specs.ts";
+
+export const isBetweenRuns = ({ outcome, spec, dueAt }: WorkloadRow): boolean =>
+  outcome !== null || (spec.schedule !== undefined && dueAt === null);
+
+export class Outcome {
+  readonly #rows: World;
+  readonly #machines: readonly Machine[];
+  readonly #onDuty: readonly Machine[];
+
+  constructor(rows: World, machines: readonly Machine[]) {
+    [this.#rows, this.#machines] = [rows, machines];
+    this.#onDuty = machines.filter(({ box }) => !box.retired && takesWork(rows, box.name));
+  }
+
+  /** Programs against placements, and placements against specs. */
+  gaps(): readonly string[] {
+    const live = placed(this.#rows, { ended: null });
+    const expected = new Set(live.map(({ id, node, run }) => `run ${run} of ${id} on ${node}`));
+    const actual = new Set(
+      this.#machines.flatMap(({ box, programs }) => programs.running.map(({ id, run }) => `run ${run} of ${id} on ${box.name}`)),
+    );
+    return [
+      ...[...expected].filter((one) => !actual.has(one)).map((one) => `${one} is missing`),
+      ...[...actual].filter((one) => !expected.has(one)).map((one) => `${one} is a stray`),
+      ...live
+        .filter((one) => one.stop !== null || one.workloadType === "job" || !serves(this.#rows, one))
+        .map(({ id }) => `${id} is under way`),
+      ...[...this.#rows.all(workloads)].flatMap(({ id, row }) => this.#gapsOf(id, row)),
+    ];
+  }
+
+  /** After every workload has been purged. */
+  leftovers(): readonly string[] {
+    const rows = this.#rows;
+    const sums = [
+      rows.sumBy(placements, "tenant", tenant),
+      ...this.#machines.map(({ box }) => rows.sumBy(placements, "node", box.name)),
+    ];
+    return [
+      ...[workloads, placements, volumes, auctions].flatMap(({ name }) =>
+        Array.from(rows.all(name), ({ id }) => `${name}/${id}`),
+      ),
+      ...sums.filter((sum) => Object.values(sum).some((amount) => amount !== 0)).map((sum) => JSON.stringify(sum)),
+      ...[...rows.all(agents)]
+        .filter(({ id, row }) => row.duty === "draining" && !isInstalled(id))
+        .map(({ id }) => `the drain of ${id}`),
+      ...this.#machines.flatMap(({ box, records }) =>
+        box.retired ? [] : Array.from(records.keys(), (id) => `the record of ${id}`),
+      ),
+      ...this.gaps(),
+    ];
+  }
+
+  /** Whether some node could take one more instance. */
+  hasRoomFor(workload: string): boolean {
+    const spec = this.#rows.get(workloads, workload)?.row.spec;
+    return spec === undefined || this.#onDuty.some((machine) => this.#fits(machine, workload, "", spec));
+  }
+
+  #gapsOf(workload: string, row: WorkloadRow): readonly string[] {
+    const [rows, { spec }] = [this.#rows, row];
+    const isWanted = row.wanted === "running" && !isBetweenRuns(row);
+    const slots = spec.type === "daemon" ? this.#onDuty.map(({ box }) => box.name) : slotsOf(spec);
+    const staysLast = ({ node }: Placed): boolean =>
+      spec.type === "daemon" && placed(rows, { node, ended: null }).some(({ workloadType }) => workloadType !== "daemon");
+    const surplus = placed(rows, { workload, ended: null }).filter(
+      (one) => !isWanted || !(slots.includes(one.slot) || staysLast(one)),
+    );
+    if (surplus.length > 0) return [`${idsOf(surplus)} is not wanted`];
+    const hasBudget = downOf(rows, workload, slots) < spec.maxUnavailable;
+    return isWanted ? slots.flatMap((slot) => this.#gapOf(workload, slot, row, hasBudget) ?? []) : [];
+  }
+
+  #gapOf(workload: string, slot: string, { spec, run }: WorkloadRow, hasBudget: boolean): string | null {
+    const all = placed(this.#rows, { workload, slot });
+    const [[current, second], last] = [all.filter(({ ended }) => ended === null), all.at(-1)];
+    const hasQuota = isWithinQuota(this.#rows, spec, 1);
+    const free = this.#onDuty
+      .filter((machine) => hasQuota && this.#fits(machine, workload, slot, spec))
+      .map(({ box }) => box.name);
+    if (second !== undefined) return `${workload}.${slot} runs twice`;
+    if (current === undefined) {
+      const isDone = (last?.ended === "succeeded" || last?.ended === "failed") && last.report?.state.run === run && !last.retired;
+      return isDone || free.length === 0 ? null : `${workload}.${slot} fits on ${free.join()}`;
+    }
+    if (current.run !== run) return hasBudget ? `${current.id} is outdated` : null;
+    if (!current.moving && takesWork(this.#rows, current.node)) return null;
+    const canMove = mayOverlap(spec) && hasQuota ? free.some((node) => node !== current.node) : hasBudget;
+    return canMove ? `${current.id} could leave ${current.node}` : null;
+  }
+
+  #fits(
+    { box: { name }, volumes: data }: Machine,
+    workload: string,
+    slot: string,
+    { type, template, priority }: WorkloadSpec,
+  ): boolean {
+    const rows = this.#rows;
+    const [volume, others] = [rows.get(volumes, `${workload}.${slot}.data`), placed(rows, { node: name, ended: null })];
+    if ((type === "daemon" && slot !== name) || !hasProgram(name, template.command[0])) return false;
+    if (volume !== undefined && (volume.row.node !== name || (volume.row.used && !data.has(volume.id)))) return false;
+    if (template.ports.length > 0 && others.some(({ ports }) => ports !== undefined)) return false;
+    const { preemption } = rows.get(pools, "default")?.row ?? defaultPool;
+    const yields = (other: Placed): boolean =>
+      preemption &&
+      other.workloadType !== "daemon" &&
+      (rows.get(workloads, other.workload)?.row.spec.priority ?? 0) + 10 <= priority;
+    return memoryOf(others.filter((other) => !yields(other))) + template.resources.memoryBytes <= roomOf(name);
+  }
+}
