@@ -1,4 +1,4 @@
-/** `npm run bench -- page`: writes the measured blocks of docs/speed.md, and the curves, from the results on disk. */
+/** `npm run bench -- page`: writes the measured blocks of docs/evidence/speed.md, and the curves, from the results on disk. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { agentsBlock } from "./agents/tables.ts";
@@ -119,4 +119,4 @@ export function writePage(page: string, folder: string): void {
   console.error(`wrote ${relative(".", page)}`);
 }
 
-export const defaultPage = join(import.meta.dirname, "../docs/speed.md");
+export const defaultPage = join(import.meta.dirname, "../docs/evidence/speed.md");

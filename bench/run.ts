@@ -26,7 +26,7 @@ function help(): string {
     "",
     "Parts (all, when none is named), and about how long each takes:",
     ...parts.map(({ name, minutes, about }) => row(name, `${minutes} min`, about)),
-    row("page", "", "writes docs/speed.md and the curves from the results of the parts"),
+    row("page", "", "writes docs/evidence/speed.md and the curves from the results of the parts"),
     ...Object.keys(separate).map((name) => row(name, "", `runs bench/${separate[name]?.slice(2)}`)),
     "",
     "Options:",

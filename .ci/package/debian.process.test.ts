@@ -50,7 +50,7 @@ describe.skipIf(!hasDpkg || !isLinux)("the Debian package (skipped without dpkg-
       "usr/share/man/man1/aether.1.gz",
       "usr/share/man/man8/aetherd.8.gz",
       "usr/share/doc/aether/copyright",
-      "usr/share/doc/aether/docs/cluster-toml.md",
+      "usr/share/doc/aether/docs/reference/cluster-toml.md",
       "usr/share/doc/aether/changelog.Debian.gz",
     ]) {
       expect(readFileSync(join(tree, name)).length, name).toBeGreaterThan(100);

@@ -1,6 +1,6 @@
 /**
  * `npm run package`: what people install, in dist/: the npm package, a Debian package and a bundle for each processor, and their digests.
- * What for: docs/install.md.
+ * What for: docs/start/install.md.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -154,7 +154,7 @@ export const suites: readonly Suite[] = [
       "packages/cli/src/fencing/fence",
       "packages/cli/src/fencing/chassis",
       "packages/cli/src/maintenance/reboot",
-      "docs/run-a-database.md",
+      "docs/start/run-a-database.md",
     ],
   },
   {
@@ -187,7 +187,7 @@ export const suites: readonly Suite[] = [
       "packages/cli/src/delivery/ingress",
       "packages/cli/src/delivery/scaling",
       "packages/cli/src/delivery/discovery",
-      "docs/ship-a-service.md",
+      "docs/start/ship-a-service.md",
     ],
   },
   {

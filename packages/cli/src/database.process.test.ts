@@ -1,5 +1,5 @@
 /**
- * docs/run-a-database.md is typed in on the cluster of `npm start`. Between its lines the tests hold the writer's notes against
+ * docs/start/run-a-database.md is typed in on the cluster of `npm start`. Between its lines the tests hold the writer's notes against
  * PostgreSQL, and look for the passwords. They build on each other.
  */
 import { spawnSync } from "node:child_process";
@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";
 
-const page = readFileSync(join(import.meta.dirname, "../../../docs/run-a-database.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../../docs/start/run-a-database.md"), "utf8");
 const patiently = { timeout: 120_000, interval: 500 };
 const works = (program: string, ...words: string[]): boolean => spawnSync(program, words).status === 0;
 const canRun =
@@ -24,7 +24,7 @@ interface Note {
   readonly acknowledgedAt: number;
 }
 
-describe.skipIf(!canRun)("docs/run-a-database.md", { timeout: 400_000 }, () => {
+describe.skipIf(!canRun)("docs/start/run-a-database.md", { timeout: 400_000 }, () => {
   const [untyped, names] = [[...readPage(page)], new Bindings(page)];
   /** Each line has a shell of its own, so these are typed again before it. */
   const definitions: string[] = [];

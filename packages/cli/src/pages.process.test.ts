@@ -7,15 +7,15 @@ import { PageShell } from "./testing/page-shell.ts";
 const docs = join(import.meta.dirname, "../../../docs");
 /** The second needs machines to log in to: hosts/pages.process.test.ts types it. */
 const untyped = ["README.md", "machine-lost.md"];
-const badDays = readdirSync(join(docs, "bad-days")).filter((name) => name.endsWith(".md") && !untyped.includes(name));
+const runbooks = readdirSync(join(docs, "runbooks")).filter((name) => name.endsWith(".md") && !untyped.includes(name));
 const pages = [
-  "getting-started.md",
-  "backup.md",
-  "events.md",
-  "operators.md",
-  "settings.md",
-  "workloads.md",
-  ...badDays.map((name) => `bad-days/${name}`),
+  "start/getting-started.md",
+  "guides/cluster/backup.md",
+  "reference/events.md",
+  "guides/identity/operators.md",
+  "guides/cluster/settings.md",
+  "guides/workloads/workloads.md",
+  ...runbooks.map((name) => `runbooks/${name}`),
 ].toSorted();
 
 describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
@@ -25,7 +25,8 @@ describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
   let opened: PageShell | null = null;
   afterAll(async () => {
     // Workloads would outlive their killed agents.
-    if (page === "workloads.md" || page === "getting-started.md") await opened?.run("aether cluster destroy --yes");
+    if (page === "guides/workloads/workloads.md" || page === "start/getting-started.md")
+      await opened?.run("aether cluster destroy --yes");
     await opened?.dispose();
   }, 120_000);
 
@@ -34,7 +35,7 @@ describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
     const shell = new PageShell();
     opened = shell;
     // This page begins in an empty folder.
-    if (page === "getting-started.md") await shell.run("rm cluster.toml fixtures");
+    if (page === "start/getting-started.md") await shell.run("rm cluster.toml fixtures");
     // Another test may have port 8080.
     let url = "";
     for (const { line, text: command, exitCode, prints } of commands) {

@@ -1,4 +1,4 @@
-/** What docs/providers/ tells people to type exists: files are read, command lines parsed, variables and keys looked up. */
+/** What docs/guides/providers/ tells people to type exists: files are read, command lines parsed, variables and keys looked up. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -8,7 +8,7 @@ import { commands, groups } from "./commands.ts";
 import { parseCommandLine } from "./base/terminal/parse.ts";
 
 const root = join(import.meta.dirname, "../../..");
-const folder = join(root, "docs/providers");
+const folder = join(root, "docs/guides/providers");
 const pages = readdirSync(folder).filter((name) => name.endsWith(".md"));
 const textOf = (name: string): string => readFileSync(join(folder, name), "utf8");
 const blocks = (text: string, kind: string): readonly string[] =>
@@ -32,7 +32,7 @@ function wordsOf(line: string): readonly string[] | null {
   return words[at] === "aether" ? words.slice(at + 1) : null;
 }
 
-describe.each(pages)("docs/providers/%s", (name) => {
+describe.each(pages)("docs/guides/providers/%s", (name) => {
   const page = textOf(name);
 
   it("shows cluster files that can be read", () => {

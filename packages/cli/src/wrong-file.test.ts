@@ -53,7 +53,7 @@ describe("a file of the wrong kind", () => {
     await expect(aether(`deploy ${stray}`)).rejects.toThrow("command belongs to a service");
     await expect(aether(`deploy ${written("compose.yaml", "services:\n  web: {}\n")}`)).rejects.toMatchObject({
       message: expect.stringContaining("is not TOML"),
-      hint: expect.stringContaining("docs/coming-from-compose-or-nomad.md"),
+      hint: expect.stringContaining("docs/start/coming-from-compose-or-nomad.md"),
     });
   });
 });

@@ -1,5 +1,5 @@
 /**
- * The policies in docs/providers/ against what the providers ask: every call that the suites make, and those of a machine with all that
+ * The policies in docs/guides/providers/ against what the providers ask: every call that the suites make, and those of a machine with all that
  * a file can give it. Nothing is missing in a policy and nothing is too much.
  */
 import { readFileSync } from "node:fs";
@@ -22,7 +22,8 @@ import { preflightCases, gcpSpec, makeGcpWorld, placeOf } from "./testing/gcp/wo
 import { makeHetznerWorld, networked } from "./testing/hetzner/world.ts";
 import type { FaultPlan } from "./testing/http-fake.ts";
 
-const pageOf = (name: string): string => readFileSync(join(import.meta.dirname, `../../../docs/providers/${name}.md`), "utf8");
+const pageOf = (name: string): string =>
+  readFileSync(join(import.meta.dirname, `../../../docs/guides/providers/${name}.md`), "utf8");
 
 /** The one block of that kind on a page. */
 function blockOf(page: string, kind: string): string {

@@ -1,4 +1,4 @@
-/** The dashboard's page (docs/internals/dashboard-page.md). */
+/** The dashboard's page (docs/internals/monitoring/dashboard-page.md). */
 import { h, render } from "preact";
 import { App } from "./app.tsx";
 import { followAddress } from "./data/navigation.ts";

@@ -1,13 +1,13 @@
 /**
- * Tables of docs/trust.md that programs make. A block stands between `<!-- NAME begins: made by COMMAND -->` and
+ * Tables of docs/evidence/trust.md that programs make. A block stands between `<!-- NAME begins: made by COMMAND -->` and
  * `<!-- NAME ends -->`; whoever runs the command rewrites what is between, and nothing else of the page.
  */
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 const docs = join(import.meta.dirname, "../../../docs");
-export const trustPage = join(docs, "trust.md");
-export const mutantsPage = join(docs, "internals/mutants.md");
+export const trustPage = join(docs, "evidence/trust.md");
+export const mutantsPage = join(docs, "internals/testing/mutants.md");
 
 interface Place {
   /** Where the text between the markers begins and ends. */

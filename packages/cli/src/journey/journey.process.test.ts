@@ -1,5 +1,5 @@
 /**
- * The journey: the reference application (docs/build-an-application.md) lives through what an application meets, while a visitor writes and
+ * The journey: the reference application (docs/start/build-an-application.md) lives through what an application meets, while a visitor writes and
  * reads back through an entrance. Only what that visitor or a program inside a workload sees is asserted. The steps build on each other.
  */
 import { createHash, createHmac } from "node:crypto";

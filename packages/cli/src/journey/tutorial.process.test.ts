@@ -1,4 +1,4 @@
-/** docs/build-an-application.md is typed in on the cluster of `npm start`. Its TOML blocks are appended to blueprint.toml where they stand. */
+/** docs/start/build-an-application.md is typed in on the cluster of `npm start`. Its TOML blocks are appended to blueprint.toml where they stand. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -6,7 +6,7 @@ import { Bindings, readPage } from "../testing/page.ts";
 import { PageShell } from "../testing/page-shell.ts";
 import { canRunGuestbook, guestbookFolder } from "./testing/guestbook.ts";
 
-const page = readFileSync(join(import.meta.dirname, "../../../../docs/build-an-application.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../../../docs/start/build-an-application.md"), "utf8");
 const tomlBlock = /```toml\n(.*?)```/gs;
 const pieces = [...page.matchAll(tomlBlock)].map(([, piece = ""]) => piece);
 

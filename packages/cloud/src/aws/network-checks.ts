@@ -44,7 +44,7 @@ export async function asked(check: string, ask: () => Promise<readonly Preflight
     return await ask();
   } catch (failure) {
     if (failedAs(failure, "Auth"))
-      return [warned(check, `it could not be asked: ${failure.error.message}`, "docs/providers/aws.md has the policy")];
+      return [warned(check, `it could not be asked: ${failure.error.message}`, "docs/guides/providers/aws.md has the policy")];
     throw failure;
   }
 }

@@ -24,7 +24,7 @@ export interface PreflightParts {
 const permittedCode = "DryRunOperation";
 /** The vendor refuses signatures that are five minutes off; certificates and leases want less. */
 const skewMaxMs = 60_000;
-const policyHint = "docs/providers/aws.md has the policy";
+const policyHint = "docs/guides/providers/aws.md has the policy";
 
 export async function preflight(
   parts: PreflightParts,

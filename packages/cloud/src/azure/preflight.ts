@@ -77,7 +77,7 @@ async function whoAmI({ rest, clock, claims, options }: PreflightParts, signal: 
     if (!isRefused) throw failure;
     return {
       who: null,
-      checks: [refused(accepted, failure.error.message, "docs/providers/azure.md has which credentials are read")],
+      checks: [refused(accepted, failure.error.message, "docs/guides/providers/azure.md has which credentials are read")],
     };
   }
 }

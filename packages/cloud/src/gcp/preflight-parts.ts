@@ -31,4 +31,4 @@ export const memberOf = ({ who }: Pick<Place, "who">): string =>
   who.includes("@") ? `serviceAccount:${who}` : "user:YOU@example.com";
 
 /** Where something may not be read. */
-export const roleHint = "give whoever runs this the role of docs/providers/gcp.md";
+export const roleHint = "give whoever runs this the role of docs/guides/providers/gcp.md";

@@ -183,7 +183,7 @@ describe("GCP's preflight", () => {
   it("asks on the service account and the subnet what may be given there alone, and on the project the rest", async () => {
     open({ lacking: ["compute.instances.delete", "compute.subnetworks.useExternalIp", "iam.serviceAccounts.actAs"] });
     expect(await told({ identity: account })).toEqual([
-      "NO the credentials may create: lacking: compute.instances.delete → give whoever runs this the role of docs/providers/gcp.md",
+      "NO the credentials may create: lacking: compute.instances.delete → give whoever runs this the role of docs/guides/providers/gcp.md",
       `NO the service account: ${account}: lacking iam.serviceAccounts.actAs on it, or there is no such account → gcloud iam service-accounts ` +
         `add-iam-policy-binding ${account} --member user:YOU@example.com --role roles/iam.serviceAccountUser`,
       `NO the subnet: default: lacking compute.subnetworks.useExternalIp → gcloud compute networks subnets add-iam-policy-binding ` +

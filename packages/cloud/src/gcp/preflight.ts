@@ -34,7 +34,8 @@ export async function preflight(parts: PreflightParts, signal: AbortSignal): Pro
     const skewMs = await api.clockSkew(parts.now, signal);
     return { project, skewMs, who: await session.who(signal) };
   });
-  if (known.kind !== "found") return [refused(accepted, known.message, "docs/providers/gcp.md has which credentials are read")];
+  if (known.kind !== "found")
+    return [refused(accepted, known.message, "docs/guides/providers/gcp.md has which credentials are read")];
   const { project, skewMs, who } = known.value;
   const place: Place = { ...parts, project, who };
   const [may, accounts, region, network] = await Promise.all([

@@ -1,4 +1,4 @@
-/** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/hosts.md has their files. */
+/** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/cluster/hosts.md has their files. */
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Installation } from "./installations.ts";
 

@@ -1,4 +1,7 @@
-/** Which proxy a request goes through, by the variables that curl and git read (docs/operations.md#outbound-proxies-and-private-authorities). */
+/**
+ * Which proxy a request goes through, by the variables that curl and git read
+ * (docs/guides/cluster/operations.md#outbound-proxies-and-private-authorities).
+ */
 import { BlockList, isIP } from "node:net";
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -29,7 +29,7 @@ function pathSource(path: string): string {
   return parameters.length === 0 ? `"${path}"` : `(${parameters.join(", ")}) => \`${template}\``;
 }
 
-/** The table in docs/internals/http-api.md. */
+/** The table in docs/reference/http-api.md. */
 export const routeTable = (routes: readonly Route[]): string =>
   ["| route | roles | what |", "|---|---|---|", ...routes.map(routeRow)].join("\n");
 

@@ -44,7 +44,7 @@ describe("what derives from the routes (rewrite it with AETHER_WRITE_DOCS=1)", (
   it.each<[string, (old: string) => string]>([
     ["client-paths.ts", () => clientPathsSource(routeGroups)],
     [
-      "../../../../docs/internals/http-api.md",
+      "../../../../docs/reference/http-api.md",
       (old) => old.replace(/(?<=<!-- routes -->\n).*(?=<!-- \/routes -->)/s, () => `${routeTable(allRoutes)}\n`),
     ],
   ])("is up to date in %s", (path, render) => {

@@ -1,6 +1,6 @@
 /**
  * `cluster.toml` as one Schema: what may stand in it, what each key means, and what holds when it is left out. The parser, the
- * error messages and docs/cluster-toml.md all come from here.
+ * error messages and docs/reference/cluster-toml.md all come from here.
  */
 import * as Schema from "effect/Schema";
 import { between } from "../kernel/fields.ts";

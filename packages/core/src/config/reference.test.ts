@@ -8,9 +8,9 @@ import { sections } from "./cluster-schema.ts";
 import { renderReference } from "./reference.ts";
 
 const secrets = { env: {}, readSecret: () => "a secret of some length" };
-const page = join(import.meta.dirname, "../../../../docs/cluster-toml.md");
+const page = join(import.meta.dirname, "../../../../docs/reference/cluster-toml.md");
 
-describe("docs/cluster-toml.md", () => {
+describe("docs/reference/cluster-toml.md", () => {
   it("is what the Schema says (rewrite it with AETHER_REWRITE=1)", () => {
     if (process.env["AETHER_REWRITE"] === "1") writeFileSync(page, renderReference());
     expect(readFileSync(page, "utf8")).toBe(renderReference());

@@ -1,4 +1,4 @@
-/** Renders docs/cluster-toml.md from the Schema, so that the page cannot say what the parser does not do. */
+/** Renders docs/reference/cluster-toml.md from the Schema, so that the page cannot say what the parser does not do. */
 import { changeOf } from "./changes.ts";
 import { headerOf, sections, type SectionDoc } from "./cluster-schema.ts";
 import type { KeyDoc } from "./key-doc.ts";
@@ -25,7 +25,7 @@ cluster_secret = "\${secrets:cluster/secret}"
 The shortest file for this computer has \`[cluster] name\` and \`[cloud] provider = "local"\`. A key or section that is not on this page is
 an error. All errors of a file are reported at once, each with its line, its key, what is wrong and what would be right.
 \`aether cluster init\` writes a commented file.
-\`aether cluster apply\` brings a changed one to a running cluster: [configuration.md](configuration.md).
+\`aether cluster apply\` brings a changed one to a running cluster: [configuration.md](../guides/cluster/configuration.md).
 `;
 
 const references = `The file may be UTF-8 or UTF-16, with any line ends. In paths on this computer, ~ is your home directory.

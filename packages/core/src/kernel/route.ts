@@ -1,6 +1,6 @@
 /**
  * How a noun declares its HTTP routes. A route is plain data, so the registry loads no HTTP library. The route policy, the server,
- * the OpenAPI document and the clients' paths derive from it (docs/internals/http-api.md).
+ * the OpenAPI document and the clients' paths derive from it (docs/reference/http-api.md).
  */
 import type * as Schema from "effect/Schema";
 import type { Command, Rejection } from "./command.ts";

@@ -1,4 +1,4 @@
-/** What agents get of a noun, and how they report back. The rules are in docs/internals/agents.md. */
+/** What agents get of a noun, and how they report back. The rules are in docs/internals/cluster/agents.md. */
 import type { World } from "./world.ts";
 
 /** Makes an older order void. The generation rises when a cluster goes on under another id, where indexes start again. */

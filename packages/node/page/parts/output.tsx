@@ -1,4 +1,4 @@
-/** The output of an instance, live (docs/internals/streams.md). */
+/** The output of an instance, live (docs/internals/cluster/streams.md). */
 import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";

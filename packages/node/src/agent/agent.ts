@@ -1,4 +1,4 @@
-/** An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/agents.md. */
+/** An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/cluster/agents.md. */
 import {
   agentFrameBytesMax,
   successionStatement,

@@ -1,4 +1,4 @@
-/** The IP address that an agent reports, so that the cluster notices when one passes between boxes (docs/internals/routing.md). */
+/** The IP address that an agent reports, so that the cluster notices when one passes between boxes (docs/internals/delivery/routing.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [firstMs, everyMs] = [1_000, 10_000];

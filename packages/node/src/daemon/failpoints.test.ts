@@ -150,9 +150,9 @@ describe("an armed failpoint", () => {
   });
 });
 
-describe("docs/internals/failpoints.md", () => {
+describe("docs/internals/testing/failpoints.md", () => {
   it("names every place with its meaning", () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../docs/internals/failpoints.md"), "utf8");
+    const page = readFileSync(join(import.meta.dirname, "../../../../docs/internals/testing/failpoints.md"), "utf8");
     for (const [place, meaning] of Object.entries(failpointPlaces)) expect(page).toContain(`| \`${place}\` | ${meaning} |`);
   });
 });

@@ -1,6 +1,6 @@
 /**
  * What a member serves while too few others answer its rejoin check: stale reads, streams and secrets, as one that lost its quorum while it
- * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/members.md).
+ * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/cluster/members.md).
  */
 import { accessRoutes } from "@aether/core/internal/workloads/exec/routes";
 import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";

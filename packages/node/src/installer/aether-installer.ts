@@ -1,4 +1,4 @@
-/** The program inside the generic image: docs/internals/installer.md. */
+/** The program inside the generic image: docs/internals/metal/installer.md. */
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { thisBox as box } from "../host/boot/box.ts";

@@ -1,4 +1,4 @@
-/** The order `install`. The order of its steps is what makes a power cut harmless: docs/internals/installer.md. */
+/** The order `install`. The order of its steps is what makes a power cut harmless: docs/internals/metal/installer.md. */
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";

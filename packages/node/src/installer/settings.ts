@@ -1,4 +1,4 @@
-/** The image's settings, and the check that this process runs in the image: docs/internals/installer.md. */
+/** The image's settings, and the check that this process runs in the image: docs/internals/metal/installer.md. */
 import { parseToken, type Token } from "@aether/core/internal/cluster/agent-protocol/token";
 import { parseIp } from "@aether/core/internal/metal/hardware/ip";
 import { parseAddress } from "@aether/core/internal/kernel/address";

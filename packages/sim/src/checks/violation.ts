@@ -1,6 +1,6 @@
 /** What breaks a rule of the simulator ends the run in which it does. */
 
-/** A rule of docs/internals/simulator-rules.md did not hold. */
+/** A rule of docs/internals/testing/simulator-rules.md did not hold. */
 export class Violation extends Error {
   override readonly name = "Violation";
   readonly rule: string;

@@ -307,7 +307,8 @@ export class Cluster {
 
   /**
    * Would this older image of a disk be found out by whoever is asked? So it must be, when of every membership's other voters any
-   * that suffice for the rejoin check include one with a higher watermark on disk: what the product promises to catch (docs/internals/members.md).
+   * that suffice for the rejoin check include one with a higher watermark on disk: what the product promises to catch
+   * (docs/internals/cluster/members.md).
    */
   wouldFindOut({ member, last, term, votesAlone }: Image): boolean {
     if (votesAlone) return false;

@@ -31,8 +31,8 @@ const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profi
   --profiles NAMES  of these seeds only those whose runs dwell on such things (elections, slowDisks, overwrites, ...)
   --short           mutants of a profile are tried in the short form of --everything instead; not with --record
   --cores N         mutants at a time (default: all cores)
-  --record          keep the results in packages/sim/results/mutants.json and show them in docs/trust.md
-  --page            show what is recorded in docs/trust.md and end
+  --record          keep the results in packages/sim/results/mutants.json and show them in docs/evidence/trust.md
+  --page            show what is recorded in docs/evidence/trust.md and end
   --list            print what there is and end
 exit code: 0 every mutant was caught or is excused, 1 one was not, 2 usage
 `;

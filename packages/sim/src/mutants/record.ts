@@ -1,4 +1,4 @@
-/** What came of each mutant, kept in packages/sim/results/mutants.json and shown in docs/trust.md. */
+/** What came of each mutant, kept in packages/sim/results/mutants.json and shown in docs/evidence/trust.md. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { mutantsPage, table, writeBlock } from "../page.ts";
@@ -81,7 +81,7 @@ export async function writeRecord(results: readonly Result[], path = recordFile)
   await writeBlock("mutants", command, mutantsTable(results), mutantsPage);
 }
 
-/** The counts, as they stand in docs/trust.md. */
+/** The counts, as they stand in docs/evidence/trust.md. */
 export function pageOf(results: readonly Result[]): string {
   if (results.length === 0) return "No run is recorded yet.";
   const caught = results.filter(({ how }) => how === "caught");
@@ -97,7 +97,7 @@ export function pageOf(results: readonly Result[]): string {
   return table(["", "count"], rows);
 }
 
-/** Every mutant with the rule that it breaks and what noticed, as docs/internals/mutants.md has them. */
+/** Every mutant with the rule that it breaks and what noticed, as docs/internals/testing/mutants.md has them. */
 export function mutantsTable(results: readonly Result[]): string {
   const rows = results.map(({ name, breaks, seed, rule, how, runs, notCaughtBecause }) => [
     `\`${name}\``,

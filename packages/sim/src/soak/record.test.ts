@@ -47,7 +47,7 @@ describe("records of soaks", () => {
     expect(page).not.toContain("steps");
   });
 
-  it("fit what docs/trust.md says", async () => {
+  it("fit what docs/evidence/trust.md says", async () => {
     expect(blockOf(await readFile(trustPage, "utf8"), "soak")).toBe(soakPage(await readRecords()));
   });
 });

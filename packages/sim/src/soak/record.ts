@@ -1,4 +1,4 @@
-/** What a soak leaves behind: one record a run, in a JSON file that only grows. docs/trust.md shows their sums. */
+/** What a soak leaves behind: one record a run, in a JSON file that only grows. docs/evidence/trust.md shows their sums. */
 import { execFileSync } from "node:child_process";
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { cpus, release } from "node:os";
@@ -119,7 +119,7 @@ const notFaults = new Set(["faults.steps"]);
 const soundOf = ({ everything, short = false, runs, broken }: SoakRecord, isShort: boolean): number =>
   everything === true && short === isShort ? runs - broken.length : 0;
 
-/** The block "soak" of docs/trust.md. */
+/** The block "soak" of docs/evidence/trust.md. */
 export function soakPage(records: readonly SoakRecord[]): string {
   if (records.length === 0) return "No run is recorded yet.";
   const counts = sumOf(records.map((record) => record.counts));

@@ -33,7 +33,7 @@ export function refuseOtherKind(path: string, text: string, wanted: FileKind): v
   if (/\.(?:ya?ml|hcl|nomad)$/i.test(path) && "fault" in parseTomlText(text))
     throw usage(
       `${printable(path)} is not TOML, as a ${wanted} must be`,
-      "docs/coming-from-compose-or-nomad.md has the keys; for an example of an application: aether init",
+      "docs/start/coming-from-compose-or-nomad.md has the keys; for an example of an application: aether init",
     );
   const [only, second] = detectKinds(text);
   if (only === undefined || second !== undefined || only === wanted) return;

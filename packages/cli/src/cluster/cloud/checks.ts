@@ -55,7 +55,7 @@ async function checkAccount(
     return await provider(cloudProvider(name, settings, shell, count).preflight);
   } catch (error) {
     if (error instanceof Failure)
-      return [refused("the account", error.message, `docs/providers/${settings.provider}.md has what is needed`)];
+      return [refused("the account", error.message, `docs/guides/providers/${settings.provider}.md has what is needed`)];
     throw error;
   }
 }
@@ -65,7 +65,7 @@ function hintFor(check: string, settings: CloudSettings): string {
   if (/image/.test(check)) return `[cloud] image; now it is ${imageOf(settings)}`;
   if (/type|size/.test(check)) return "[cloud] instance_type, in the vendor's own words";
   if (/location|region|zone/.test(check)) return `[cloud] region and zones; now ${zonesOf(settings).join(", ")}`;
-  return `docs/providers/${settings.provider}.md has the permissions`;
+  return `docs/guides/providers/${settings.provider}.md has the permissions`;
 }
 
 const vendors: Readonly<Record<CloudName, { readonly service: string; readonly base: (region: string) => string }>> = {

@@ -66,8 +66,8 @@ describe.skipIf(obstacle !== null)(
       ]);
     });
 
-    it("docs/bad-days/machine-lost.md replaces a dead machine and loses nothing", async () => {
-      const page = read("docs/bad-days/machine-lost.md");
+    it("docs/runbooks/machine-lost.md replaces a dead machine and loses nothing", async () => {
+      const page = read("docs/runbooks/machine-lost.md");
       const bindings = new Bindings(page);
       for (const { text, exitCode, prints } of readPage(page)) {
         const printed = await type(text, exitCode);
@@ -82,10 +82,10 @@ describe.skipIf(obstacle !== null)(
       expect(await lab.on("delta", "ls /var/lib/aether/data")).toContain("identity.json");
     });
 
-    it("the disk of the last machine is recovered as docs/bad-days/machine-lost.md says", async () => {
+    it("the disk of the last machine is recovered as docs/runbooks/machine-lost.md says", async () => {
       await type("aether setting set motto newest && aether cluster stop");
       await lab.on("alpha", ": >/home/admin/.bashrc");
-      const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/bad-days/machine-lost.md")) ?? [];
+      const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/runbooks/machine-lost.md")) ?? [];
       try {
         for (const line of lines.split("\n")) await type(line.replace(" --lost n2", ""));
         await type("git --git-dir rescued.git grep newest HEAD");

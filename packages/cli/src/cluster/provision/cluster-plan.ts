@@ -86,7 +86,7 @@ const readText = (file: string): Promise<string> =>
 function invalid(file: string, errors: readonly ConfigError[]): Failure {
   const lines = errors.map((error) => `  ${renderConfigError(file, error)}`);
   const count = counted(errors.length, "fault");
-  return usage(`${count} in ${file}:\n${lines.join("\n")}`, "docs/cluster-toml.md has every key; nothing was made");
+  return usage(`${count} in ${file}:\n${lines.join("\n")}`, "docs/reference/cluster-toml.md has every key; nothing was made");
 }
 
 /** Members have another disk: what the file names of this one comes into what they get. */

@@ -48,7 +48,7 @@ export const deployCommands: readonly CommandSpec[] = [
     summary: "Release the application that a blueprint describes",
     about:
       "It returns when the release is complete, or when its first step has traffic.\n" +
-      "Exit code 1: it was rolled back. docs/blueprint-toml.md has every key.\nA small blueprint:\n\n" +
+      "Exit code 1: it was rolled back. docs/reference/blueprint-toml.md has every key.\nA small blueprint:\n\n" +
       '  name = "shop"\n  [[services]]\n  artifact = "./shop.jar"\n  instances = 3\n  [[services.routes]]\n  host = "shop.example.com"',
     examples: [
       { line: "aether deploy", about: "the blueprint.toml of this folder" },

@@ -5,7 +5,7 @@ import { afterAll, expect, it } from "vitest";
 import { Bindings, readPage } from "../../testing/page.ts";
 import { PageShell } from "../../testing/page-shell.ts";
 
-const page = readFileSync(join(import.meta.dirname, "../../../../../docs/ship-a-service.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../../../../docs/start/ship-a-service.md"), "utf8");
 const shell = new PageShell();
 
 async function typed(line: string, exitCode = 0): Promise<readonly string[]> {
@@ -20,7 +20,7 @@ afterAll(async () => {
   await shell.dispose();
 }, 120_000);
 
-it("docs/ship-a-service.md does in every line what it says", { timeout: 400_000 }, async () => {
+it("docs/start/ship-a-service.md does in every line what it says", { timeout: 400_000 }, async () => {
   const names = new Bindings(page);
   for (const { text, exitCode, prints } of readPage(page)) {
     const printed = await typed(text, exitCode);

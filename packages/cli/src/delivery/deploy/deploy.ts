@@ -81,7 +81,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
   refuseOtherKind(path, text, "blueprint");
   const parsed = parseBlueprint(text, surroundingsOf(path, shell.env), { stage, strategy });
-  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/blueprint-toml.md");
+  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/blueprint-toml.md");
   return {
     ...parsed.ok,
     services: parsed.ok.services.map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),

@@ -1,4 +1,4 @@
-/** docs/without-members.md on a real cluster: two members die under a client, then the third. The rest lives through day 8. */
+/** docs/concepts/without-members.md on a real cluster: two members die under a client, then the third. The rest lives through day 8. */
 import { spawnSync } from "node:child_process";
 import { globSync, rmSync, writeFileSync } from "node:fs";
 import { request as requestSecurely } from "node:https";

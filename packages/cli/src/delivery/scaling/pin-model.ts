@@ -17,7 +17,9 @@ import type { Shell } from "../../base/terminal/shell.ts";
 const refusal = (name: string, fault: string): Failure =>
   usage(
     `the model ${printable(name)} ${fault}`,
-    fault.includes("cannot run") ? `it can run ${operatorNames.join(", ")}` : 'see "Your own model" in docs/scaling.md',
+    fault.includes("cannot run")
+      ? `it can run ${operatorNames.join(", ")}`
+      : 'see "Your own model" in docs/guides/delivery/scaling.md',
   );
 
 /** Resolves with the file's digest. */

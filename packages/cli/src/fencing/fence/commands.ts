@@ -111,7 +111,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     summary: "Show or declare how a node is fenced, and test each level",
     about:
       "The test only reads. FILE has one [[levels]] table for each level, in order;\n" +
-      "docs/fencing.md has the keys. With NODE alone, a failed test is exit code 1.",
+      "docs/guides/fencing/fencing.md has the keys. With NODE alone, a failed test is exit code 1.",
     examples: [
       { line: "aether fence levels box7", about: "does its BMC answer?" },
       { line: "aether fence levels box7 box7.toml", about: "declare them" },

@@ -20,7 +20,7 @@ const faultsIn = (text: string) =>
     () => "",
     (error: Error) => error.message.replaceAll(`${folder}/`, ""),
   );
-const fromDocs = /```toml\n([^]*?)```/.exec(readFileSync(join(root, "docs/fencing.md"), "utf8"))?.[1] ?? "";
+const fromDocs = /```toml\n([^]*?)```/.exec(readFileSync(join(root, "docs/guides/fencing/fencing.md"), "utf8"))?.[1] ?? "";
 const certificate = new X509Certificate(rootCertificates[0] ?? "");
 
 it.each([

@@ -1,4 +1,4 @@
-/** Reads a file of fence levels (docs/fencing.md). All faults are told at once, and none repeats a value: it may be a password. */
+/** Reads a file of fence levels (docs/guides/fencing/fencing.md). All faults are told at once, and none repeats a value: it may be a password. */
 import { dirname } from "node:path";
 import * as Schema from "effect/Schema";
 import { KeyTooLarge, scanPositions, type Path, type Position } from "@aether/core/internal/config/positions";
@@ -21,7 +21,7 @@ type Fault = Position & { readonly message: string };
 const [bytesMax, faultsMax, outletsMax, ipmiPort] = [256 * 1024, 50, 4, 623];
 
 export async function readLevelsFile(path: string): Promise<readonly Level[]> {
-  const hint = "docs/fencing.md has every key; nothing was changed";
+  const hint = "docs/guides/fencing/fencing.md has every key; nothing was changed";
   const text = await readTextFile(path, { what: "the file of levels", hint, bytesMax, decode: decodeToml });
   const { levels = [], faults } = parse(text, dirname(path));
   if (faults.length === 0) return levels;

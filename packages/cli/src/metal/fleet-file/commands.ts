@@ -37,7 +37,7 @@ export const fleetFileCommands: readonly CommandSpec[] = [
       "A file's keys tell its kind. Cluster and fleet files are applied first. Workload\n" +
       "files and blueprints follow in their order, as by `aether run` and `aether deploy`,\n" +
       "up to the first that fails; with -o json each prints its own result.\n" +
-      "Fleet files (docs/fleet-files.md) are planned together and applied all at once. It\n" +
+      "Fleet files (docs/guides/metal/fleet-files.md) are planned together and applied all at once. It\n" +
       "asks before it removes objects, displaces workloads, or records your consent to\n" +
       "wipe disks. A folder, and - for standard input, hold only fleet and cluster files.",
     examples: [

@@ -22,7 +22,7 @@ export async function readDocuments(paths: readonly string[]): Promise<readonly 
   for (const file of files.values()) {
     const text = await readTextFile(file, {
       what: "the fleet file",
-      hint: "see docs/fleet-files.md",
+      hint: "see docs/guides/metal/fleet-files.md",
       bytesMax,
       decode: decodeToml,
     });
@@ -42,7 +42,8 @@ async function filesAt(path: string): Promise<readonly string[]> {
       `${printable(path)} is Nix, which Aether does not evaluate`,
       "nix-instantiate --eval --strict --json FILE | aether apply -",
     );
-  if (/\.ya?ml$/i.test(path)) throw usage(`${printable(path)} is YAML`, "fleet files are TOML or JSON; see docs/fleet-files.md");
+  if (/\.ya?ml$/i.test(path))
+    throw usage(`${printable(path)} is YAML`, "fleet files are TOML or JSON; see docs/guides/metal/fleet-files.md");
   if (path === "-" || (await stat(path).catch(() => null))?.isDirectory() !== true) return [path];
   const names = await readdir(path).catch((error: unknown) => {
     throw unreadable(`the folder ${path}`, error);
@@ -65,5 +66,5 @@ export function faultsFailure(
     ]);
   const more = faults.length > faultsShown ? [`  and ${faults.length - faultsShown} more`] : [];
   const all = [`${counted(faults.length, "fault")}:`, ...lines, ...more].map(printable).join("\n");
-  return new Failure(code, all, "docs/fleet-reference.md has every key; nothing was changed");
+  return new Failure(code, all, "docs/reference/fleet-toml.md has every key; nothing was changed");
 }

@@ -1,4 +1,4 @@
-/** Aether's Debian system, in the form of docs/internals/installer.md. */
+/** Aether's Debian system, in the form of docs/internals/metal/installer.md. */
 import { spawnSync } from "node:child_process";
 import { createReadStream, createWriteStream } from "node:fs";
 import { mkdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** A lab's folder, and its machines' identities. docs/internals/lab.md lists the files. */
+/** A lab's folder, and its machines' identities. docs/internals/metal/lab.md lists the files. */
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { ProcessId } from "@aether/cloud/internal/local/process-table";

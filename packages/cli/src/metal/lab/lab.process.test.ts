@@ -1,4 +1,4 @@
-/** The whole way in QEMU, by the lines of docs/six-machines-in-a-lab.md. The tests build on each other. */
+/** The whole way in QEMU, by the lines of docs/start/six-machines-in-a-lab.md. The tests build on each other. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The stories of docs/dashboard.md, in Chromium on one real cluster. `npm run screenshots` also writes that page's pictures. */
+/** The stories of docs/guides/monitoring/dashboard.md, in Chromium on one real cluster. `npm run screenshots` also writes that page's pictures. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { dashboardOriginOf } from "@aether/core/internal/identity/dashboard-login/protocol";

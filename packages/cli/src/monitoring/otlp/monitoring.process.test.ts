@@ -1,4 +1,4 @@
-/** docs/monitoring.md, with a real Prometheus, and the message classes of OpenTelemetry's own protocol package. */
+/** docs/guides/monitoring/metrics.md, with a real Prometheus, and the message classes of OpenTelemetry's own protocol package. */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ import { expectExit } from "../../testing/expect-exit.ts";
 import { Operator } from "../../testing/operator.ts";
 
 const at = (path: string): string => join(import.meta.dirname, "../../../../..", path);
-const page = readFileSync(at("docs/monitoring.md"), "utf8");
+const page = readFileSync(at("docs/guides/monitoring/metrics.md"), "utf8");
 const hasPrometheus = spawnSync("promtool", ["--version"]).status === 0;
 const python = process.env["AETHER_TEST_OTLP_PYTHON"];
 

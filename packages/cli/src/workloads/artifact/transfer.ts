@@ -1,4 +1,4 @@
-/** The client's side of an upload (docs/internals/artifacts.md). */
+/** The client's side of an upload (docs/internals/workloads/artifacts.md). */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
 import type { Api } from "../../base/context/api.ts";

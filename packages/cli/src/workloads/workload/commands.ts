@@ -24,7 +24,7 @@ export const workloadCommands: readonly CommandSpec[] = [
     about:
       "Nodes bid for each instance, and the best bid wins. The last line printed is\n" +
       "the workload's address. Exit code 1: it crashes. 5: it waits for a node.\n" +
-      "docs/workload-toml.md has every key. A small file:\n\n" +
+      "docs/reference/workload-toml.md has every key. A small file:\n\n" +
       '  name = "web"\n  command = "exec python3 -m http.server $PORT"\n  memory = "128MiB"\n  [[ports]]\n  name = "http"',
     examples: [
       { line: "aether run web.toml", about: "and follow it until it is ready" },

@@ -34,7 +34,7 @@ export async function readWorkloadFile(
   });
   refuseOtherKind(path, text, "workload file");
   const parsed = parseWorkloadFile(text, surroundingsOf(path, env), name ?? basename(path, extname(path)));
-  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/workload-toml.md");
+  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/workload-toml.md");
   return { ...withAbsolutePaths(path, parsed.ok), name: name ?? parsed.ok.name };
 }
 

@@ -1,4 +1,4 @@
-/** The example of docs/virtual-machines.md on a real cluster. */
+/** The example of docs/guides/workloads/virtual-machines.md on a real cluster. */
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

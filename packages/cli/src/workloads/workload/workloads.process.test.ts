@@ -1,4 +1,4 @@
-/** Workloads on a real cluster of three members with agents. The happy path is docs/workloads.md, typed by pages.process.test.ts. */
+/** Workloads on a real cluster of three members with agents. The happy path is docs/guides/workloads/workloads.md, typed by pages.process.test.ts. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -43,7 +43,7 @@ const hasNginx = spawnSync("nginx", ["-v"]).status === 0;
 
 describe("workloads", { timeout: 180_000 }, () => {
   it.skipIf(!hasNginx)("the manual's nginx serves a folder, and its workers read no secret (skipped without nginx)", async () => {
-    const [, example = ""] = /with nginx\n[^]*?```toml\n([^`]+)/.exec(fixture("../docs/artifacts.md")) ?? [];
+    const [, example = ""] = /with nginx\n[^]*?```toml\n([^`]+)/.exec(fixture("../docs/guides/workloads/artifacts.md")) ?? [];
     mkdirSync(join(operator.folder, "site/public"), { recursive: true });
     write("site/public/index.html", "home");
     write(".env", "ADDRESS=http://${instance:host}:${ports:http}/\r\n");

@@ -1,4 +1,7 @@
-/** The tiny cloud as a place for machines: the smallest provider that keeps every rule. docs/providers/writing-a-provider.md reads it aloud. */
+/**
+ * The tiny cloud as a place for machines: the smallest provider that keeps every rule. docs/guides/providers/writing-a-provider.md reads
+ * it aloud.
+ */
 import { map } from "effect/Effect";
 import type { Redacted } from "effect/Redacted";
 import { asEffect } from "../../contract/failure.ts";

@@ -1,4 +1,4 @@
-/** Which node may route by the oldest view. Agents free ports by it (docs/internals/routing.md, "Held ports"). */
+/** Which node may route by the oldest view. Agents free ports by it (docs/internals/delivery/routing.md, "Held ports"). */
 import type { Horizon } from "../agent-protocol/frames.ts";
 import type { World } from "../../kernel/world.ts";
 import { agents, type AgentRow } from "./state.ts";

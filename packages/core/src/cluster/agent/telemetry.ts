@@ -1,4 +1,7 @@
-/** What an agent measures of its box. A value that cannot be read, or makes no sense, is "unknown". The sources are in docs/agent-boxes.md. */
+/**
+ * What an agent measures of its box. A value that cannot be read, or makes no sense, is "unknown". The sources are in
+ * docs/guides/maintenance/agent-hosts.md.
+ */
 import * as Schema from "effect/Schema";
 
 export type Reading<T> = T | "unknown";

@@ -1,4 +1,7 @@
-/** The budget for disruptions of members: one row, which whatever takes a member down on purpose must hold (docs/internals/disruptions.md). */
+/**
+ * The budget for disruptions of members: one row, which whatever takes a member down on purpose must hold
+ * (docs/internals/maintenance/disruptions.md).
+ */
 import { theCluster } from "../cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";

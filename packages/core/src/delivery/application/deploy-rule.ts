@@ -250,7 +250,7 @@ function serviceRefusal(
     (why !== undefined && (!content.inPlace || settings.rollout.steps.length > 1)
       ? `it ${why}, so only the strategy immediate can replace it, in place`
       : undefined);
-  if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/blueprint-toml.md");
+  if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
   const refusal =
     (row === undefined ? usedNameRefusal(world, context.actor, name) : null) ??
     releaseRefusal(world, context, name, release, dryRun);

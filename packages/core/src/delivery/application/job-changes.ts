@@ -35,7 +35,7 @@ export function admitJobs(world: World, actor: Identity, command: Deploy): reado
       return reject(
         "invalid",
         `job ${name}: its spec must be of a job of the application's tenant`,
-        "see docs/blueprint-toml.md",
+        "see docs/reference/blueprint-toml.md",
       );
     const row = world.get(workloads, name)?.row;
     if (world.get(services, name) !== undefined || (row !== undefined && !own.has(name) && !isRemoved(row.wanted)))

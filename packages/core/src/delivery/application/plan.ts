@@ -1,4 +1,4 @@
-/** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/deployments.md). */
+/** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/delivery/deployments.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
 import { advance, deploymentsOf } from "../deployment/state.ts";

@@ -17,7 +17,7 @@ export function scalingRefusal(
     return reject(
       "invalid",
       `min_available, min_instances, instances and max_instances must ascend, up to ${totalMax}`,
-      "see docs/scaling.md",
+      "see docs/guides/delivery/scaling.md",
     );
   if (model === null || isDry || tagsFor(actor, world.get(artifacts, model.digest)?.row).length > 0) return null;
   return reject("not_found", `there is no artifact ${model.digest}`, "aether artifact upload FILE adds one");

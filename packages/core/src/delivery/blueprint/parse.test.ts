@@ -226,12 +226,12 @@ it("numbers may be quoted, and times compound", () => {
 });
 
 it("the example for users of Compose and Nomad is valid", () => {
-  const page = readFileSync(join(root, "docs/coming-from-compose-or-nomad.md"), "utf8");
+  const page = readFileSync(join(root, "docs/start/coming-from-compose-or-nomad.md"), "utf8");
   expect(read(/```toml\n(.*?)```/s.exec(page)?.[1] ?? "").services).toHaveLength(2);
 });
 
-describe("docs/blueprint-toml.md", () => {
-  const path = join(root, "docs/blueprint-toml.md");
+describe("docs/reference/blueprint-toml.md", () => {
+  const path = join(root, "docs/reference/blueprint-toml.md");
 
   it("is the one that is committed (rewrite it with AETHER_WRITE_DOCS=1)", () => {
     const page = readFileSync(path, "utf8");

@@ -1,4 +1,4 @@
-/** Reads a blueprint (docs/blueprint-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
+/** Reads a blueprint (docs/reference/blueprint-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
 import type { ConfigError } from "../../config/cluster-file.ts";
 import { KeyTooLarge, scanPositions, type Path, type Positions } from "../../config/positions.ts";
 import { parseTomlText } from "../../config/toml-text.ts";

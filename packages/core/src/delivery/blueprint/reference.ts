@@ -1,4 +1,4 @@
-/** Renders the tables of docs/blueprint-toml.md, which follow its written introduction. */
+/** Renders the tables of docs/reference/blueprint-toml.md, which follow its written introduction. */
 import { jobsMax } from "../release/job.ts";
 import { routesMax } from "../release/release.ts";
 import { servicesMax } from "../deployment/events.ts";
@@ -26,12 +26,12 @@ export const renderKeys = (): string =>
     ),
     table(
       "[[services.routes]]",
-      `Requests that the [entrances](entrances.md) send to the service's first port. At most ${routesMax}.`,
+      `Requests that the [entrances](../guides/delivery/ingress.md) send to the service's first port. At most ${routesMax}.`,
       routeKeys,
     ),
     table(
       "[[jobs]]",
-      `At most ${jobsMax} [jobs](applications.md#jobs). A job also takes every key and table of a [workload file](workload-toml.md) ` +
+      `At most ${jobsMax} [jobs](../guides/delivery/applications.md#jobs). A job also takes every key and table of a [workload file](workload-toml.md) ` +
         "except `tenant`, such as `schedule` and `timeout`.",
       jobKeys,
     ),
@@ -43,7 +43,7 @@ export const renderKeys = (): string =>
     ),
     table(
       "[scaling]",
-      "Turns [scaling](scaling.md) on for all services. `[services.scaling]` does so for one, or overrides its keys.",
+      "Turns [scaling](../guides/delivery/scaling.md) on for all services. `[services.scaling]` does so for one, or overrides its keys.",
       scalingKeys,
     ),
   ].join("\n");

@@ -1,4 +1,4 @@
-/** The keys that a blueprint adds to those of a workload file. The parser, its errors and docs/blueprint-toml.md all come from here. */
+/** The keys that a blueprint adds to those of a workload file. The parser, its errors and docs/reference/blueprint-toml.md all come from here. */
 import * as Schema from "effect/Schema";
 import { servicesMax } from "../deployment/events.ts";
 import { matching } from "../../kernel/fields.ts";

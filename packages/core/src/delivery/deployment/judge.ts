@@ -1,4 +1,4 @@
-/** The rule that judges a candidate by its traffic (docs/internals/deployments.md). It only judges: `verdict-rules.ts` acts. */
+/** The rule that judges a candidate by its traffic (docs/internals/delivery/deployments.md). It only judges: `verdict-rules.ts` acts. */
 import * as Schema from "effect/Schema";
 import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";

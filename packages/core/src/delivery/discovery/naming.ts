@@ -1,4 +1,4 @@
-/** The DNS names of endpoints (docs/names.md), in lower case and without the domain. */
+/** The DNS names of endpoints (docs/guides/delivery/names.md), in lower case and without the domain. */
 import type { Endpoint } from "./endpoint.ts";
 
 /** The top-level domain that nodes answer for. */

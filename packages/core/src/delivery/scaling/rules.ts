@@ -1,4 +1,4 @@
-/** The table of the rules that react to load (docs/scaling.md). */
+/** The table of the rules that react to load (docs/guides/delivery/scaling.md). */
 import type { ScalingPolicy } from "./policy.ts";
 import type { Summary } from "./window.ts";
 

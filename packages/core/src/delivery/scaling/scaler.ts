@@ -1,4 +1,4 @@
-/** Decides one service's total from its samples (docs/internals/scaling.md). It knows nothing of the time before its first sample. */
+/** Decides one service's total from its samples (docs/internals/delivery/scaling.md). It knows nothing of the time before its first sample. */
 import { ceilingOf, type ScalingPolicy } from "./policy.ts";
 import {
   badShare,

@@ -1,4 +1,4 @@
-/** What would stop if the members were gone now (docs/without-members.md). */
+/** What would stop if the members were gone now (docs/concepts/without-members.md). */
 import * as Schema from "effect/Schema";
 import { arePortsHeld } from "../../cluster/agent/horizon.ts";
 import { agents, portHoldsLevel } from "../../cluster/agent/state.ts";

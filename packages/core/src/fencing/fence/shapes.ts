@@ -1,4 +1,4 @@
-/** Fences as the API shows them (docs/internals/fence-api.md). */
+/** Fences as the API shows them (docs/internals/fencing/fence-api.md). */
 import * as Schema from "effect/Schema";
 import { Fencing } from "../levels/events.ts";
 import { Level, LevelType } from "../levels/levels.ts";

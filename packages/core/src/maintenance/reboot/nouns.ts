@@ -1,4 +1,4 @@
-/** The nouns `reboot` and `node-reboot` (docs/internals/reboots.md). */
+/** The nouns `reboot` and `node-reboot` (docs/internals/maintenance/reboots.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { disruptions } from "../../cluster/disruption/state.ts";
 import type { Controller } from "../../kernel/controller.ts";

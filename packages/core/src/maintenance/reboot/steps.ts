@@ -1,4 +1,4 @@
-/** What a reboot does next (docs/internals/reboots.md). The controller asks whether there is anything, and the rule writes it. */
+/** What a reboot does next (docs/internals/maintenance/reboots.md). The controller asks whether there is anything, and the rule writes it. */
 import { AgentDrainCancelled, AgentDrainStarted } from "../../cluster/agent/events.ts";
 import { agents, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";

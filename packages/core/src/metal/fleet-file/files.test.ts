@@ -196,7 +196,7 @@ describe("the reference", () => {
 
   it("is what the Schema says (rewrite it with AETHER_WRITE_DOCS=1)", () => {
     const [path, mark] = [
-      join(root, "docs/fleet-reference.md"),
+      join(root, "docs/reference/fleet-toml.md"),
       "<!-- The rest is generated from packages/core/src/metal/objects. -->",
     ];
     const page = `${readFileSync(path, "utf8").split(mark)[0]}${mark}\n\n${renderReference()}`;
@@ -205,7 +205,7 @@ describe("the reference", () => {
   });
 
   it("and the guide have only examples that are read without a fault", () => {
-    const blocks = [...readFileSync(join(root, "docs/fleet-files.md"), "utf8").matchAll(/```toml\n([^`]+)/g)];
+    const blocks = [...readFileSync(join(root, "docs/guides/metal/fleet-files.md"), "utf8").matchAll(/```toml\n([^`]+)/g)];
     expect(blocks.length).toBeGreaterThan(2);
     expect(blocks.flatMap(([, text = ""]) => faultsIn(text))).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** The JSON Schema of fleet files, and the tables of docs/fleet-reference.md. */
+/** The JSON Schema of fleet files, and the tables of docs/reference/fleet-toml.md. */
 import { fileKeyOf, type Key, type Keys, type Value } from "../objects/keys.ts";
 import { systemKey } from "../objects/objects.ts";
 import { diskTraits, machineTraits, nicTraits } from "../objects/traits.ts";
@@ -57,9 +57,13 @@ const shared: readonly (readonly [title: string, about: string, keys: Keys])[] =
   ...Object.entries(systemKey.forms?.tables ?? {}).map(
     ([driver, { keys = {} }]) => [`System: ${driver}`, "Keys of `system`.", keys] as const,
   ),
-  ["Machine traits", "Each takes a [condition](fleet-files.md#conditions).", machineTraits],
-  ["Disk traits", "The root device hints of Ironic. Each takes a [condition](fleet-files.md#conditions).", diskTraits],
-  ["Card traits", "Each takes a [condition](fleet-files.md#conditions).", nicTraits],
+  ["Machine traits", "Each takes a [condition](../guides/metal/fleet-files.md#conditions).", machineTraits],
+  [
+    "Disk traits",
+    "The root device hints of Ironic. Each takes a [condition](../guides/metal/fleet-files.md#conditions).",
+    diskTraits,
+  ],
+  ["Card traits", "Each takes a [condition](../guides/metal/fleet-files.md#conditions).", nicTraits],
 ];
 const sharedTitle = (key: Key): string | undefined => shared.find(([, , keys]) => Object.values(keys).includes(key))?.[0];
 

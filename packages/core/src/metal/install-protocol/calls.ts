@@ -1,4 +1,4 @@
-/** What an installer and a member say (docs/internals/machines.md). Without Schemas, so that the installer stays small. */
+/** What an installer and a member say (docs/internals/metal/machines.md). Without Schemas, so that the installer stays small. */
 import type { System } from "../objects/objects.ts";
 import type { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
 import type { InstallPlan, NodeAssignment, WipePlan } from "./objects.ts";

@@ -61,7 +61,11 @@ export const pool: Value<Pool> = table({
     "50",
     "and these are more than this share of the pool.",
   ),
-  whenCutOff: optional(choice("stop", "run"), '"run"', "What singletons do [without members](fencing.md#stop-or-run-on)."),
+  whenCutOff: optional(
+    choice("stop", "run"),
+    '"run"',
+    "What singletons do [without members](../guides/fencing/fencing.md#stop-or-run-on).",
+  ),
 });
 
 const classes = (doc: string) => defaulted(list(objectName, 32), [], '["worker"]', doc);

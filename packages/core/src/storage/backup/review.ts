@@ -1,4 +1,4 @@
-/** The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/volume-backups.md). */
+/** The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md). */
 import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration, generationId, generations, isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";

@@ -1,4 +1,4 @@
-/** What is asked of a job on a volume, and what its node reports (docs/internals/volume-backups.md). */
+/** What is asked of a job on a volume, and what its node reports (docs/internals/storage/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { backupsListedMax, faultCharsMax, othersMax, snapshotNamePattern, snapshotsMax, volumeIdPattern } from "./limits.ts";

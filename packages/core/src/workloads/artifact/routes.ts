@@ -1,4 +1,4 @@
-/** The routes of artifacts. The steps of an upload are in docs/internals/artifacts.md. */
+/** The routes of artifacts. The steps of an upload are in docs/internals/workloads/artifacts.md. */
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, paging, wholeNumber, Written } from "../../kernel/route-shapes.ts";

@@ -1,4 +1,4 @@
-/** The question `bid` and its answer. Plain code: agents load it. The rules are in docs/internals/workloads.md. */
+/** The question `bid` and its answer. Plain code: agents load it. The rules are in docs/internals/workloads/workloads.md. */
 
 export const bidTopic = "bid";
 /** Of the formula and of the inputs that it reads. */

@@ -1,4 +1,4 @@
-/** Version 1 of the formula, for node and leader alike. It is explained in docs/how-a-node-is-chosen.md. */
+/** Version 1 of the formula, for node and leader alike. It is explained in docs/concepts/scheduling.md. */
 import {
   bidVersion,
   type Amounts,

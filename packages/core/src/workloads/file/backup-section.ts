@@ -55,7 +55,7 @@ const keys = {
 };
 
 export const backupSection = {
-  doc: "[Snapshots and backups](volume-backups.md) of the volumes. A change restarts nothing.",
+  doc: "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. A change restarts nothing.",
   keys,
 };
 

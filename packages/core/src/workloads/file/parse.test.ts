@@ -210,8 +210,8 @@ it("specs of other clients cannot name files elsewhere, unpinned images, or too 
   expect(paths).toEqual(["template.artifact", "template.image", "template.vm.kernel", ""]);
 });
 
-describe("docs/workload-toml.md", () => {
-  const path = join(root, "docs/workload-toml.md");
+describe("docs/reference/workload-toml.md", () => {
+  const path = join(root, "docs/reference/workload-toml.md");
   const [head = ""] = readFileSync(path, "utf8").split(generatedMark);
 
   it("is what the Schema says (rewrite it with AETHER_WRITE_DOCS=1)", () => {

@@ -1,4 +1,4 @@
-/** Reads a workload file (docs/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
+/** Reads a workload file (docs/reference/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
 import type { ConfigError } from "../../config/cluster-file.ts";
 import { KeyTooLarge, scanPositions, type Path } from "../../config/positions.ts";
 import { parseTomlText } from "../../config/toml-text.ts";

@@ -1,4 +1,4 @@
-/** Renders the tables of docs/workload-toml.md, which follow its written introduction. */
+/** Renders the tables of docs/reference/workload-toml.md, which follow its written introduction. */
 import { headerOf, machineKeys, placingKeys, runKeys, sectionsByName, type Keys } from "./schema.ts";
 
 export const generatedMark = "<!-- The rest is generated from packages/core/src/workloads/file/schema.ts. -->";

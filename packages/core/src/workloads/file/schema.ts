@@ -1,4 +1,4 @@
-/** Every key of a workload file. The parser, its errors and docs/workload-toml.md all come from here. */
+/** Every key of a workload file. The parser, its errors and docs/reference/workload-toml.md all come from here. */
 import * as Schema from "effect/Schema";
 import { GroupName, LabelKey } from "../../kernel/labels.ts";
 import { NodeName } from "../../kernel/fields.ts";
@@ -60,7 +60,7 @@ export const runKeys = {
     is.location,
     '"./app.jar"',
     "none",
-    "A file, [folder or archive](artifacts.md#folders-and-archives) that a process finds in its working folder.",
+    "A file, [folder or archive](../guides/workloads/artifacts.md#folders-and-archives) that a process finds in its working folder.",
   ),
   unpack: key(
     is.truth,
@@ -81,23 +81,33 @@ export const runKeys = {
     choice("stop", "run"),
     '"run"',
     "as the pool says",
-    "What a singleton does [without members](fencing.md#stop-or-run-on).",
+    "What a singleton does [without members](../guides/fencing/fencing.md#stop-or-run-on).",
   ),
-  stay: key(is.truth, "true", "`false`", "Never moves, and runs without members: see [edge sites](edge-sites.md)."),
+  stay: key(
+    is.truth,
+    "true",
+    "`false`",
+    "Never moves, and runs without members: see [edge sites](../guides/cluster/edge-sites.md).",
+  ),
   uses: key(
     is.names(Name, 32),
     '["db"]',
     "none",
-    "Services that it reaches at their [lasting addresses](names.md#lasting-addresses).",
+    "Services that it reaches at their [lasting addresses](../guides/delivery/names.md#lasting-addresses).",
   ),
-  dns: key(is.truth, "false", "`true`", "Whether it gets [the cluster's resolver](names.md) in place of the node's."),
+  dns: key(
+    is.truth,
+    "false",
+    "`true`",
+    "Whether it gets [the cluster's resolver](../guides/delivery/names.md) in place of the node's.",
+  ),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
   env_file: key(is.locations, '".env"', "none", "[Files of variables](#env-files) on your computer. `environment` wins."),
   on_secret_change: key(
     is.oneOf(SecretReaction),
     '"SIGHUP"',
     "restart",
-    "What a [changed secret](secrets.md#when-a-secret-changes) does to running instances.",
+    "What a [changed secret](../guides/workloads/secrets.md#when-a-secret-changes) does to running instances.",
   ),
   labels: key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),
 };
@@ -144,7 +154,7 @@ export const sections = {
         port,
         "8000",
         "as `to` or `host`; else 8000 for the first port, 8001 for the second",
-        "The port at the service's [lasting address](names.md#lasting-addresses).",
+        "The port at the service's [lasting address](../guides/delivery/names.md#lasting-addresses).",
       ),
     },
   },

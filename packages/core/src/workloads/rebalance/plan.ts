@@ -1,4 +1,4 @@
-/** Simulates the auctions that moves would cause, and keeps those that gain enough (docs/pools-and-tenants.md). */
+/** Simulates the auctions that moves would cause, and keeps those that gain enough (docs/guides/workloads/pools-and-tenants.md). */
 import type { Bid } from "../auction/events.ts";
 import { bidOrder } from "../auction/rank.ts";
 import { scoreOf } from "../bid/score.ts";

@@ -1,4 +1,4 @@
-/** The node of an instance that `stay`s: docs/internals/workloads.md. */
+/** The node of an instance that `stay`s: docs/internals/workloads/workloads.md. */
 import { fences, isProven } from "../../fencing/fence/state.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Placement } from "../placement/state.ts";

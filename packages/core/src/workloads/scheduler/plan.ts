@@ -1,4 +1,4 @@
-/** Compares a workload with its placements: what to stop and restart, and which instances need a node (docs/internals/workloads.md). */
+/** Compares a workload with its placements: what to stop and restart, and which instances need a node (docs/internals/workloads/workloads.md). */
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
 import { generations, isSettled } from "../../cluster/generation/state.ts";

@@ -1,4 +1,4 @@
-/** Replicated volumes: what a promotion would lose, and when it may happen (docs/internals/volumes.md). */
+/** Replicated volumes: what a promotion would lose, and when it may happen (docs/internals/storage/volumes.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";

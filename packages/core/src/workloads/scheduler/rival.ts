@@ -1,4 +1,4 @@
-/** After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/volumes.md). */
+/** After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/storage/volumes.md). */
 import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";

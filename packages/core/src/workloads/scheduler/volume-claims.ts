@@ -1,4 +1,4 @@
-/** What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node (docs/internals/volumes.md). */
+/** What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node (docs/internals/storage/volumes.md). */
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";

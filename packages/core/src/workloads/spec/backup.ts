@@ -1,4 +1,4 @@
-/** How a workload's volumes are backed up. It is no part of the template, so a change restarts nothing (docs/volume-backups.md). */
+/** How a workload's volumes are backed up. It is no part of the template, so a change restarts nothing (docs/guides/storage/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching, text } from "../../kernel/fields.ts";
 import { referencesIn } from "./secrets.ts";

@@ -1,5 +1,5 @@
 /**
- * Reads schedules as users of cronie, Kubernetes and Nomad write them (docs/workload-toml.md#schedules). What can be said in the form that
+ * Reads schedules as users of cronie, Kubernetes and Nomad write them (docs/reference/workload-toml.md#schedules). What can be said in the form that
  * every release evaluates is rewritten to that, and a text in that form stays as it is, so that no stored spec changes.
  */
 import { parseDurationMs } from "../../kernel/text/parse-duration.ts";

@@ -1,4 +1,4 @@
-/** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads.md). */
+/** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md). */
 import { level6AgentKeys } from "./level6-template.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";

@@ -1,4 +1,7 @@
-/** A workload's spec as it is stored and spoken: defaults filled in, sizes in bytes, images by digest. People write docs/workload-toml.md. */
+/**
+ * A workload's spec as it is stored and spoken: defaults filled in, sizes in bytes, images by digest. People write
+ * docs/reference/workload-toml.md.
+ */
 import * as Schema from "effect/Schema";
 import { GroupName, LabelKey, Labels } from "../../kernel/labels.ts";
 import { between, listOf, matching, NodeName, text } from "../../kernel/fields.ts";

@@ -1,4 +1,4 @@
-/** Which CAs a member trusts and signs with, and the files that say so. A rotation changes both (docs/internals/rotation.md). */
+/** Which CAs a member trusts and signs with, and the files that say so. A rotation changes both (docs/internals/identity/rotation.md). */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile, rm } from "node:fs/promises";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";

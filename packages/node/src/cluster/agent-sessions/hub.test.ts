@@ -1,4 +1,4 @@
-/** The rules of docs/internals/agents.md, between the real agent and the real hub. Heartbeats and leases are in liveness.test.ts. */
+/** The rules of docs/internals/cluster/agents.md, between the real agent and the real hub. Heartbeats and leases are in liveness.test.ts. */
 import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { MemberFrame, Succession } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { successionStatement } from "@aether/core/internal/cluster/agent-protocol/frames";

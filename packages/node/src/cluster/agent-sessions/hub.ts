@@ -1,4 +1,4 @@
-/** A member's agents: it serves them from its own applied world. The rules are in docs/internals/agents.md. */
+/** A member's agents: it serves them from its own applied world. The rules are in docs/internals/cluster/agents.md. */
 import {
   parseAgentFrame,
   smallFrameBytesMax,

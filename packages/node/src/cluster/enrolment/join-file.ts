@@ -17,7 +17,7 @@ export interface JoinFile {
   readonly token: Redacted;
 }
 
-/** Version 1 is all that aetherd reads up to 0.2.0: docs/internals/enrolment.md, "Older names". */
+/** Version 1 is all that aetherd reads up to 0.2.0: docs/internals/cluster/enrolment.md, "Older names". */
 export type JoinFileVersion = 1 | 2;
 
 const fields = {

@@ -1,7 +1,7 @@
 /**
  * Before a restarted member takes part, others confirm its disk: nobody who could complete a quorum with it may know
  * that it once held more. One voice fewer than a quorum is enough, and costs no availability, because with fewer there
- * is no quorum to take part in. The rule and its limits: docs/internals/members.md.
+ * is no quorum to take part in. The rule and its limits: docs/internals/cluster/members.md.
  */
 import type { EntryId, NodeId } from "@aether/raft/internal/types";
 import { missingBelow } from "./watermarks.ts";

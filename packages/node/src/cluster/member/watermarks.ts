@@ -2,7 +2,7 @@
  * What is known of others' disks: for each member id the highest committed index that it has durably acknowledged,
  * and the highest term that it has durably been in. Both are facts that stay true for ever, because an id is never
  * given twice and committed entries are never truncated. A member whose disk holds less than its watermark has been given
- * an older copy of it and may never vote again. The rule and its limits: docs/internals/members.md.
+ * an older copy of it and may never vote again. The rule and its limits: docs/internals/cluster/members.md.
  */
 import * as Schema from "effect/Schema";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";

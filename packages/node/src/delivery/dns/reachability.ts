@@ -1,4 +1,4 @@
-/** What the leader knows of instances whose agents have fallen silent: docs/internals/names.md. */
+/** What the leader knows of instances whose agents have fallen silent: docs/internals/delivery/names.md. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { workloadOf } from "@aether/core/internal/workloads/placement/state";
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";

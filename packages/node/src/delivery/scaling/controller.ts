@@ -1,4 +1,4 @@
-/** The leader's controller that samples each service that scales once a second, and sets its total (docs/internals/scaling.md). */
+/** The leader's controller that samples each service that scales once a second, and sets its total (docs/internals/delivery/scaling.md). */
 import { ScaleService } from "@aether/core/internal/delivery/application/commands";
 import { services, type Service } from "@aether/core/internal/delivery/application/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";

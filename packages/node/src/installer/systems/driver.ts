@@ -1,4 +1,4 @@
-/** What every kind of system gives the installer: docs/internals/installer.md. */
+/** What every kind of system gives the installer: docs/internals/metal/installer.md. */
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Box } from "../../host/boot/box.ts";
 import type { FoundDisk } from "../../host/hardware/disks.ts";

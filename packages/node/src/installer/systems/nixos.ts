@@ -41,7 +41,7 @@ export const nixosCommands = {
 export async function nixos(target: Target, flake: Flake): Promise<SystemDriver> {
   const { box, plan, disk } = target;
   await box.run(["sh", "-c", "command -v nixos-install && command -v nixos-enter"]).catch(() => {
-    throw new InstallFault("this image has no nixos-install", "see NixOS in docs/machine-systems.md");
+    throw new InstallFault("this image has no nixos-install", "see NixOS in docs/guides/metal/machine-systems.md");
   });
   const layout = planLayout(plan.diskPolicy.layout, disk, target.espUuid);
   const { esp, root, data } = layout;

@@ -1,4 +1,4 @@
-/** Which version of the join file a leader puts into a member's user data: docs/internals/enrolment.md, "Older names". */
+/** Which version of the join file a leader puts into a member's user data: docs/internals/cluster/enrolment.md, "Older names". */
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { instances } from "@aether/core/internal/cluster/cloud-instance/state";

@@ -1,4 +1,4 @@
-/** Runs the judge of alert rules on every member, and submits its commands on the leader (docs/internals/alerts.md). */
+/** Runs the judge of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring/alerts.md). */
 import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
 import { Judge, judgedNouns } from "@aether/core/internal/monitoring/alert-evaluation/judge";
 import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";

@@ -1,4 +1,4 @@
-/** Makes links, turns them into sessions, and tells whose token a request carries (docs/internals/dashboard.md). */
+/** Makes links, turns them into sessions, and tells whose token a request carries (docs/internals/monitoring/dashboard.md). */
 import { hash, randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import {

@@ -1,4 +1,4 @@
-/** The world as it was: a base, and the log's entries after it (docs/internals/dashboard.md). */
+/** The world as it was: a base, and the log's entries after it (docs/internals/monitoring/dashboard.md). */
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";

@@ -1,4 +1,4 @@
-/** The measures of all nodes for a few steps of time, in memory and as a file (docs/internals/telemetry.md). */
+/** The measures of all nodes for a few steps of time, in memory and as a file (docs/internals/monitoring/telemetry.md). */
 import { open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { keptMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";

@@ -1,4 +1,4 @@
-/** A member's history of all nodes' measures: two hours at 10 s, and two weeks at 5 min (docs/internals/telemetry.md). */
+/** A member's history of all nodes' measures: two hours at 10 s, and two weeks at 5 min (docs/internals/monitoring/telemetry.md). */
 import {
   keptMeasureNames,
   keptMeasures,

@@ -1,4 +1,4 @@
-/** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/secrets.md). */
+/** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/workloads/secrets.md). */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";

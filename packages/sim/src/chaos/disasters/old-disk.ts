@@ -16,7 +16,7 @@ export function oldDisk(): Disaster {
   const copyOf = (node: TestNode): string => `${node.dataDir}-copy`;
   return {
     name: "old-disk",
-    // With the leader that counted its acknowledgements gone in the same second nobody need know of them (docs/internals/members.md).
+    // With the leader that counted its acknowledgements gone in the same second nobody need know of them (docs/internals/cluster/members.md).
     alone: true,
     begin: async (cluster, stream) => {
       struck = cluster.take(stream);

@@ -1,4 +1,4 @@
-/** Runs in which no box fails, so that every fence is a false one. The model is stated in docs/internals/simulator.md. */
+/** Runs in which no box fails, so that every fence is a false one. The model is stated in docs/internals/testing/simulator.md. */
 import { drift } from "@aether/core/internal/cluster/agent-protocol/times";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { defaultDriverOptions } from "@aether/raft/internal/driver/default-options";

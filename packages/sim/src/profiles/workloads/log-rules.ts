@@ -124,7 +124,7 @@ export class LogRules {
   }
 }
 
-/** The order of docs/how-a-node-is-chosen.md as a text: the lowest wins. */
+/** The order of docs/concepts/scheduling.md as a text: the lowest wins. */
 const rankOf = (workload: string, [node, score, siblings, margin, neighbours, wear]: Bid): string =>
   [siblings, -score, -(margin ?? -999), neighbours, wear ?? 999].map((value) => 5_000 + value).join() +
   hash("sha256", workload + node);

@@ -1,4 +1,4 @@
-/** Somebody who types docs/six-machines-in-a-lab.md, with any number of machines. */
+/** Somebody who types docs/start/six-machines-in-a-lab.md, with any number of machines. */
 import assert from "node:assert/strict";
 import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -35,7 +35,7 @@ export class Tutorial {
 
   /** `flags` are added to `aether lab up`. */
   constructor(machines: number, flags = "") {
-    const page = readFileSync(join(import.meta.dirname, "../../../../../../docs/six-machines-in-a-lab.md"), "utf8")
+    const page = readFileSync(join(import.meta.dirname, "../../../../../../docs/start/six-machines-in-a-lab.md"), "utf8")
       .replace("--machines 6", `--machines ${machines} ${flags}`)
       .replaceAll("6 machines", counted(machines, "machine"))
       .replaceAll("lab-2", `lab-${Math.min(2, machines)}`);

@@ -1,4 +1,4 @@
-/** Where a node's resolver listens, and who asks there: docs/internals/names.md. */
+/** Where a node's resolver listens, and who asks there: docs/internals/delivery/names.md. */
 import { createHmac } from "node:crypto";
 import { mkdirSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";

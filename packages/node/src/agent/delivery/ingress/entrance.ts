@@ -1,4 +1,4 @@
-/** Makes the node's proxy follow its view, and says what it has done. The rules are in docs/internals/routing.md. */
+/** Makes the node's proxy follow its view, and says what it has done. The rules are in docs/internals/delivery/routing.md. */
 import { isDeepStrictEqual } from "node:util";
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";

@@ -1,4 +1,4 @@
-/** The agent's side of the deadman: it passes leases on, and keeps one running while there are singletons. See docs/internals/leases.md. */
+/** The agent's side of the deadman: it passes leases on, and keeps one running while there are singletons. See docs/internals/fencing/leases.md. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Report } from "@aether/core/internal/cluster/agent/events";

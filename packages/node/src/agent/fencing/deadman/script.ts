@@ -1,4 +1,4 @@
-/** The shell scripts of the deadman. Their files and rules are in docs/internals/leases.md. */
+/** The shell scripts of the deadman. Their files and rules are in docs/internals/fencing/leases.md. */
 import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { uncoveredLine } from "../../workloads/runtime/guard.ts";

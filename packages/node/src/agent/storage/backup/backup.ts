@@ -1,4 +1,4 @@
-/** A backup of one volume. What its tags mean is in docs/internals/volume-backups.md. */
+/** A backup of one volume. What its tags mean is in docs/internals/storage/volume-backups.md. */
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { noData, type Disk } from "../drivers/content.ts";
 import { FolderContent, isFolder } from "../drivers/folder-content.ts";

@@ -1,4 +1,4 @@
-/** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/disk-drivers.md). */
+/** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/storage/disk-drivers.md). */
 
 export interface Disk {
   readonly type: "folder" | "device";

@@ -1,4 +1,4 @@
-/** Runs the script of a copy in a volume whose instance does not run (docs/internals/streams.md#copies-at-rest). */
+/** Runs the script of a copy in a volume whose instance does not run (docs/internals/cluster/streams.md#copies-at-rest). */
 import { stat } from "node:fs/promises";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";

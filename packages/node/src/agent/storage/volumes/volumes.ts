@@ -1,4 +1,4 @@
-/** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/volumes.md. */
+/** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/storage/volumes.md. */
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";

@@ -1,4 +1,7 @@
-/** Artifacts on one disk, for agents and members. A file has its name only when it is whole, verified and synced (docs/internals/artifacts.md). */
+/**
+ * Artifacts on one disk, for agents and members. A file has its name only when it is whole, verified and synced
+ * (docs/internals/workloads/artifacts.md).
+ */
 import { createHash } from "node:crypto";
 import { appendFile, chmod, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-/** Checks the needs of docs/internals/workloads.md, and remembers the answers that are slow to get. */
+/** Checks the needs of docs/internals/workloads/workloads.md, and remembers the answers that are slow to get. */
 import { stat } from "node:fs/promises";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";

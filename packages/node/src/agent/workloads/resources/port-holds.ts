@@ -1,6 +1,6 @@
 /**
  * Ports that workloads have given up, and that a silent node may still send their traffic to. No stranger gets them
- * (docs/internals/routing.md, "Held ports").
+ * (docs/internals/delivery/routing.md, "Held ports").
  */
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { leaseMs } from "@aether/core/internal/cluster/agent-protocol/times";

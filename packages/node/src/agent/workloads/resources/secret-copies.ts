@@ -1,4 +1,4 @@
-/** The encrypted copy of a task's secrets: on disk if the task stays, else in memory until the next boot (docs/internals/runtimes.md). */
+/** The encrypted copy of a task's secrets: on disk if the task stays, else in memory until the next boot (docs/internals/workloads/runtimes.md). */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Where a task's secrets come from: the node's file, else a member, else the copy of what it had last (docs/internals/secrets.md). */
+/** Where a task's secrets come from: the node's file, else a member, else the copy of what it had last (docs/internals/workloads/secrets.md). */
 import { isDeepStrictEqual } from "node:util";
 import type { SecretReference } from "@aether/core/internal/config/references";
 import { referencesIn, referencesOf, referenceText, startTextsOf } from "@aether/core/internal/workloads/spec/secrets";

@@ -1,4 +1,4 @@
-/** The folder `tasks` of an agent: docs/internals/runtimes.md. */
+/** The folder `tasks` of an agent: docs/internals/workloads/runtimes.md. */
 import { existsSync } from "node:fs";
 import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

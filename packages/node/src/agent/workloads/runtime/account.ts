@@ -1,4 +1,4 @@
-/** Runs a process as another user than the agent's: docs/internals/runtimes.md. */
+/** Runs a process as another user than the agent's: docs/internals/workloads/runtimes.md. */
 import { chmod, mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";

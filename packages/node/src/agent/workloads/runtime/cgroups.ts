@@ -1,4 +1,4 @@
-/** Control groups of workloads, after the kernel's admin-guide/cgroup-v2.rst. Where they are is in docs/internals/runtimes.md. */
+/** Control groups of workloads, after the kernel's admin-guide/cgroup-v2.rst. Where they are is in docs/internals/workloads/runtimes.md. */
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";

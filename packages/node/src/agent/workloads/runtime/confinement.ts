@@ -1,4 +1,4 @@
-/** Keeps a tenant's process from all that is not the tenant's, as DynamicUser= does for a service of systemd: docs/internals/tenancy.md. */
+/** Keeps a tenant's process from all that is not the tenant's, as DynamicUser= does for a service of systemd: docs/internals/workloads/tenancy.md. */
 import { hash } from "node:crypto";
 import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";

@@ -1,4 +1,4 @@
-/** The shell scripts between the agent and a workload. Their files are described in docs/internals/runtimes.md. */
+/** The shell scripts between the agent and a workload. Their files are described in docs/internals/workloads/runtimes.md. */
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 
 export const logName = "output.log";

@@ -1,4 +1,4 @@
-/** One websocket on a stream's way (docs/internals/streams.md). */
+/** One websocket on a stream's way (docs/internals/cluster/streams.md). */
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { WebSocket } from "ws";
 

@@ -1,4 +1,4 @@
-/** When a run's checks are made, and what their results add up to (docs/internals/workloads.md#checks). */
+/** When a run's checks are made, and what their results add up to (docs/internals/workloads/workloads.md#checks). */
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { checksOf, type Check, type CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { Task } from "../runtime/runtime.ts";

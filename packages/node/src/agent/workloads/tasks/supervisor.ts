@@ -1,4 +1,4 @@
-/** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads.md. It does no I/O of its own. */
+/** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads/workloads.md. It does no I/O of its own. */
 import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";

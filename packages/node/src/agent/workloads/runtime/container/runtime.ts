@@ -1,4 +1,7 @@
-/** Containers: `podman run` in the foreground under the launcher, which keeps its output and exit code. See docs/internals/containers.md. */
+/**
+ * Containers: `podman run` in the foreground under the launcher, which keeps its output and exit code. See
+ * docs/internals/workloads/containers.md.
+ */
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** Runs a command in a guest over two shells there. The protocol is in docs/internals/virtual-machines.md. */
+/** Runs a command in a guest over two shells there. The protocol is in docs/internals/workloads/virtual-machines.md. */
 import { randomBytes } from "node:crypto";
 import { PassThrough, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";

@@ -1,4 +1,4 @@
-/** The life of a virtual machine, under either engine: docs/internals/virtual-machines.md. */
+/** The life of a virtual machine, under either engine: docs/internals/workloads/virtual-machines.md. */
 import { createReadStream, existsSync } from "node:fs";
 import { rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
