@@ -1,5 +1,6 @@
 /** Aether's own lint rules: who may import whom (docs/internals/layers.md), the purity of the rules, and deep imports of effect. */
 import { dirname, join } from "node:path";
+import { domainOrder, isDeclaration, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 
 /** A package may import those listed and nothing else of ours. */
@@ -75,13 +76,24 @@ const importRule = (judge) => ({
   },
 });
 
+const domainOrderRule = importRule(({ from, to }) => {
+  const [name, , here, file] = from.split("/");
+  const order = domainOrder[name];
+  // Files directly in src put the domains together.
+  if (order === undefined || file === undefined || isTest(from)) return null;
+  if (!order.includes(here)) return `${here} is no domain of packages/${name}: put it into one, or add it to .ci/lint/domains.js`;
+  const [other, , there] = to.split("/");
+  if (other !== name || isDeclaration(to) || order.indexOf(there) <= order.indexOf(here)) return null;
+  return `${here} stands below ${there} and may not import ${to}: move what both need down, or have it passed in`;
+});
+
 const graphs = new Map();
 
 const folderOrderRule = importRule(({ packages, from, to }) => {
   const prefix = `${folderOf(from)}/src/`;
   if (isTest(from) || prefix === "compat/src/" || !to.startsWith(prefix)) return null;
-  const [here, there] = [from, to].map((path) => folderOf(path.slice(prefix.length)));
-  if (here === there) return null;
+  const [here, there] = [from, to].map(partOf);
+  if (here === there || here === null || there === null || isDeclaration(to)) return null;
   const src = join(packages, prefix);
   if (!graphs.has(src)) graphs.set(src, folderGraph(src));
   const circle = circleThrough(graphs.get(src), here, there);
@@ -106,9 +118,9 @@ const entryPointsRule = importRule(({ from, to }) => {
 });
 
 const agentApartRule = importRule(({ from, to }) => {
-  const agent = "node/src/agent/";
-  if (!from.startsWith(agent) || isTest(from) || to.startsWith(agent) || to.startsWith("core/")) return null;
-  return `${agent} may import only itself, core and libraries, not ${to}: have it passed in`;
+  const agent = /^node\/src\/(agent|host)\//;
+  if (!agent.test(from) || isTest(from) || agent.test(to) || to.startsWith("core/")) return null;
+  return `the agent may import only itself, core and libraries, not ${to}: have it passed in`;
 });
 
 /** Sources and bundles must run the same code, and the stubs of old paths lead through adapters. */
@@ -219,6 +231,7 @@ export default {
   meta: { name: "aether" },
   rules: {
     floors: floorsRule,
+    "domain-order": domainOrderRule,
     "folder-order": folderOrderRule,
     "entry-points": entryPointsRule,
     "agent-apart": agentApartRule,

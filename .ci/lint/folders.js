@@ -1,9 +1,10 @@
 /**
- * Which folders of a package import which, read from its sources. A file directly in src counts as a folder of its own.
+ * Which folders of a package import which, read from its sources. domains.js says what counts as a folder.
  * `node .ci/lint/folders.js PACKAGE` prints the order, lowest first.
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { isDeclaration, partOf } from "./domains.js";
 
 export const isTest = (file) => /\.test\.ts$|(^|\/)testing\//.test(file);
 export const folderOf = (path) => path.split("/")[0];
@@ -12,13 +13,15 @@ export const folderOf = (path) => path.split("/")[0];
 export function folderGraph(src) {
   const graph = new Map();
   for (const file of readdirSync(src, { recursive: true, encoding: "utf8" }).toSorted()) {
-    if (!file.endsWith(".ts") || isTest(file)) continue;
-    const from = folderOf(file);
+    const path = join(basename(dirname(src)), "src", file);
+    const from = partOf(path);
+    if (!file.endsWith(".ts") || isTest(file) || from === null) continue;
     if (!graph.has(from)) graph.set(from, new Map());
     const code = readFileSync(join(src, file), "utf8").replaceAll(/^\s*(\/\/|\/?\*).*$/gm, "");
     for (const [, specifier] of code.matchAll(/\b(?:from|import)\s*\(?\s*"(\.[^"]+\.ts)"/g)) {
-      const to = folderOf(join(dirname(file), specifier));
-      if (to !== from) graph.get(from).set(to, file);
+      const target = join(dirname(path), specifier);
+      const to = partOf(target);
+      if (to !== null && to !== from && !isDeclaration(target)) graph.get(from).set(to, file);
     }
   }
   return graph;
