@@ -1,6 +1,6 @@
 import type { Clock, Envelope, NodeId, Transport } from "../types.ts";
 
-/** How long an append without entries may wait for one that says the same. A heartbeat comes every 100 ms. */
+/** How long an empty append may wait for an append that supersedes it. A heartbeat comes every 100 ms. */
 const holdMs = 10;
 
 interface Held {
@@ -9,77 +9,75 @@ interface Held {
 }
 
 /**
- * What leaves for other members. An append without entries tells a follower no more than how far the log is committed (or asks
- * whether it is there), which the next append tells it as well; sent by itself it costs a message, an answer and a
- * turn on both sides, as much as the commit it speaks of. So it waits here, one a follower, and is dropped when something that
- * left later says the same. When nothing did within {@link holdMs}, it leaves by itself.
+ * Sends messages to other members, and coalesces empty appends. An append without entries only carries the commit index or probes the
+ * follower, as the next append does too. Sent alone it costs a round trip, as much as the commit that it announces. So one is held for
+ * each follower, and dropped when a later append supersedes it. Otherwise it is sent after {@link holdMs}.
  *
- * A network may delay or lose any message, so consensus is as safe as before; nobody who waits for a commit waits for these.
+ * Safety: Raft allows the network to delay or lose any message. No commit waits for an empty append.
  */
 export class Outgoing {
   readonly #transport: Pick<Transport, "send">;
   readonly #clock: Clock;
   readonly #held = new Map<NodeId, Held>();
-  #cancel: (() => void) | null = null;
+  #cancelTimer: (() => void) | null = null;
 
   constructor(transport: Pick<Transport, "send">, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
   }
 
-  /** Sends at once, in order, what may not wait. None of them is to this member. */
+  /** Holds empty appends, and sends the rest at once and in order. No envelope may be addressed to this member. */
   send(envelopes: readonly Envelope[]): void {
-    const leaving = envelopes.some(mayWait) ? envelopes.filter((e) => !mayWait(e)) : envelopes;
-    for (const e of leaving) if (this.#held.size > 0 && says(e, this.#held.get(e.to)?.envelope)) this.#held.delete(e.to);
-    if (leaving.length > 0) this.#transport.send(leaving);
-    if (leaving === envelopes) return;
-    for (const e of envelopes) if (mayWait(e)) this.#hold(e);
+    const urgent = envelopes.some(isEmptyAppend) ? envelopes.filter((e) => !isEmptyAppend(e)) : envelopes;
+    for (const e of urgent) if (this.#held.size > 0 && supersedes(e, this.#held.get(e.to)?.envelope)) this.#held.delete(e.to);
+    if (urgent.length > 0) this.#transport.send(urgent);
+    if (urgent === envelopes) return;
+    for (const e of envelopes) if (isEmptyAppend(e)) this.#hold(e);
   }
 
-  /** Sends what waits now. Before a membership changes: who is removed shall hear that it is, while it is still a peer. */
+  /** Sends all that is held. Called before a membership change, so that a removed member learns of it while it is still a peer. */
   flush(): void {
-    this.#release(Number.POSITIVE_INFINITY);
+    this.#sendHeldUntil(Number.POSITIVE_INFINITY);
   }
 
   stop(): void {
     this.#held.clear();
-    this.#cancel?.();
-    this.#cancel = null;
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
   }
 
-  /** The newest takes the place of an older one, and its time: a stream of them is not put off for ever. */
+  /** Replaces an older append but keeps its time, so that a stream of them is not delayed for ever. */
   #hold(envelope: Envelope): void {
     const since = this.#held.get(envelope.to)?.since ?? this.#clock.now();
     this.#held.set(envelope.to, { envelope, since });
-    this.#cancel ??= this.#clock.after(holdMs, () => this.#onTimer());
+    this.#cancelTimer ??= this.#clock.after(holdMs, () => this.#onTimer());
   }
 
   #onTimer(): void {
-    this.#cancel = null;
-    this.#release(this.#clock.now() - holdMs);
+    this.#cancelTimer = null;
+    this.#sendHeldUntil(this.#clock.now() - holdMs);
   }
 
-  /** Sends what waits since `before` or longer. */
-  #release(before: number): void {
+  #sendHeldUntil(cutoff: number): void {
     const due: Envelope[] = [];
     let oldest = Number.POSITIVE_INFINITY;
     for (const { envelope, since } of this.#held.values()) {
-      if (since <= before) due.push(envelope);
+      if (since <= cutoff) due.push(envelope);
       else oldest = Math.min(oldest, since);
     }
     for (const { to } of due) this.#held.delete(to);
-    // A timer may come a hair early: not again and again within the same moment.
-    if (this.#held.size > 0) this.#cancel ??= this.#clock.after(Math.max(1, oldest - before), () => this.#onTimer());
+    // A timer may fire slightly early. Waiting at least 1 ms prevents a busy loop.
+    if (this.#held.size > 0) this.#cancelTimer ??= this.#clock.after(Math.max(1, oldest - cutoff), () => this.#onTimer());
     if (due.length > 0) this.#transport.send(due);
   }
 }
 
-const mayWait = ({ m }: Envelope): boolean => m.t === "app" && m.entries.length === 0;
+const isEmptyAppend = ({ m }: Envelope): boolean => m.t === "app" && m.entries.length === 0;
 
 /**
- * Whether `e`, which leaves now, makes `held` superfluous. A heartbeat does not: it tells of the commit, but does not ask what the
- * follower holds. An answer that was lost, or a follower that is to be sent more again, is only found by an append that asks.
+ * Whether sending `e` makes `held` needless. A heartbeat does not: it carries the commit index, but does not probe the follower's log.
+ * Only an append recovers from a lost answer, or resumes replication to a paused follower.
  */
-function says(e: Envelope, held: Envelope | undefined): boolean {
+function supersedes(e: Envelope, held: Envelope | undefined): boolean {
   return held !== undefined && e.m.t === "app" && e.term >= held.term;
 }

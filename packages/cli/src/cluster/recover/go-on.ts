@@ -1,4 +1,7 @@
-/** What is left to do when a recovery is decided: each step finds out what is already there, so that it can be killed and run again anywhere. */
+/**
+ * The steps of `aether cluster recover` after its decision is in the journal. Each step is idempotent: the command can be killed at any
+ * point, and the next run resumes from the first step.
+ */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
@@ -41,24 +44,28 @@ export interface GoingOn {
   readonly folder: ClusterFolder;
   readonly journal: RecoverJournal;
   readonly withinMs: number;
-  /** Puts the disk in its place, or finds it there. */
+  /** Moves the recovered disk into the member's folder, unless an earlier run has. */
   readonly place: () => Promise<FinishedRecovery>;
 }
 
 export interface Recovery extends FinishedRecovery {
-  /** Where the folders of the others are kept. */
+  /** Where the folders of the other members are kept. */
   readonly kept: readonly string[];
   readonly index: number;
 }
 
-/** Resolves when the recovered cluster serves; then nothing of the recovery is left to do. */
-export async function goOn(g: GoingOn): Promise<Recovery> {
-  const { shell, folder } = g;
-  const progress = stepProgress(stepNames, { ...shell, now: () => performance.now() });
-  const step = async <A>(at: number, act: (say: (text: string) => void) => Promise<readonly [A, string]>): Promise<A> => {
-    progress.begin(at);
+type Report = (text: string) => void;
+/** `detail` is printed beside the finished step. */
+type StepOutcome<A> = readonly [result: A, detail: string];
+
+/** Resolves when the recovered cluster serves and the journal is removed. */
+export async function goOn(pending: GoingOn): Promise<Recovery> {
+  const progress = stepProgress(stepNames, { ...pending.shell, now: () => performance.now() });
+  const report: Report = (text) => progress.say(text);
+  const step = async <A>(name: (typeof stepNames)[number], run: () => Promise<StepOutcome<A>>): Promise<A> => {
+    progress.begin(stepNames.indexOf(name));
     try {
-      const [result, detail] = await act((text) => progress.say(text));
+      const [result, detail] = await run();
       progress.done(detail);
       return result;
     } catch (error) {
@@ -66,21 +73,21 @@ export async function goOn(g: GoingOn): Promise<Recovery> {
       throw error;
     }
   };
-  const placed = await step(0, async () => {
-    const done = await g.place();
+  const placed = await step("put the recovered disk in its place", async () => {
+    const done = await pending.place();
     return [done, `the old one is kept in ${done.retired}`];
   });
-  const context = await step(1, async () => [await issueAll(g), "for the new cluster id"]);
-  const kept = await step(2, () => setAside(g));
-  await step(3, (say) => startMember(g, context, say));
-  const index = await step(4, (say) => awaitLeadership(g, context, say));
-  await step(5, async () => [null, await verifyCluster(g, context)]);
-  await removeRecoverJournal(folder);
-  await restartAgents(g, context);
+  const context = await step("issue certificates", () => issueCertificates(pending));
+  const kept = await step("set the other members aside", () => retireOldMembers(pending));
+  await step("start the member", () => startMember(pending, context, report));
+  const index = await step("wait until it leads", () => awaitLeadership(pending, context, report));
+  await step("verify the cluster", () => verifyCluster(pending, context));
+  await removeRecoverJournal(pending.folder);
+  await restartAgents(pending, context);
   return { ...placed, kept, index };
 }
 
-/** They start with the survivor's address, and those of the other members end. The recovery is complete also if this fails. */
+/** Restarts the local agents with the survivor's address, and ends those of the other members. A failure is only a warning. */
 async function restartAgents({ shell, folder, journal, withinMs }: GoingOn, context: Context): Promise<void> {
   const progress = follow(shell);
   try {
@@ -94,61 +101,59 @@ async function restartAgents({ shell, folder, journal, withinMs }: GoingOn, cont
   }
 }
 
-const identityOf = ({ journal }: GoingOn): { readonly clusterId: string; readonly node: JournalNode } => {
+const newIdentity = ({ journal }: GoingOn): { readonly clusterId: string; readonly node: JournalNode } => {
   const { identity } = journal.next;
   const node = identity?.nodes[0];
   if (identity === null || node === undefined) throw new Error("a recovered cluster has one node");
   return { clusterId: identity.clusterId, node };
 };
 
-async function issueAll(g: GoingOn): Promise<Context> {
-  const { shell, folder, journal } = g;
-  const { clusterId, node } = identityOf(g);
-  const secret = await secretOf(g);
+async function issueCertificates(pending: GoingOn): Promise<StepOutcome<Context>> {
+  const { shell, folder, journal } = pending;
+  const { clusterId, node } = newIdentity(pending);
+  const secret = await findOrCreateSecret(pending);
   const authority = await openAuthority(folder.pki, clusterId, journal.next.name, reveal(secret));
   await issuePeople(authority, ownName(shell.env));
   await issueMember(authority, node.name);
   const context = contextFor(journal.next, authority);
   await saveContext(shell.home, context, true);
-  return context;
+  return [context, "for the new cluster id"];
 }
 
-/** A disk from elsewhere whose secret nobody named: the new cluster gets one of its own, as any local cluster does. */
-async function secretOf({ shell, folder, journal }: GoingOn): Promise<Redacted> {
+/** A disk from another computer may come without a secret or a CA. The new cluster then gets a random secret, as any local one does. */
+async function findOrCreateSecret({ shell, folder, journal }: GoingOn): Promise<Redacted> {
   const { security } = (journal.next.configuration ?? {}) as { readonly security?: { readonly cluster_secret?: string } };
-  const none = (await readIfThere(folder.secret)) === null && security?.cluster_secret === undefined;
-  if (!none || (await readIfThere(join(folder.pki, "ca.pem"))) !== null) return findSecret(journal.next, folder, shell);
+  const hasNoSecret = (await readIfThere(folder.secret)) === null && security?.cluster_secret === undefined;
+  if (!hasNoSecret || (await readIfThere(join(folder.pki, "ca.pem"))) !== null) return findSecret(journal.next, folder, shell);
   const secret = randomBytes(32).toString("base64url");
   await writeDurably(folder.secret, `${secret}\n`, 0o600);
   return redact(secret);
 }
 
-/** The old cluster's instances are forgotten here, and what they had is kept beside: nobody can say yet that it is of no use. */
-async function setAside(g: GoingOn): Promise<readonly [readonly string[], string]> {
-  const { folder, journal } = g;
+/** Stops and unregisters the old cluster's members. Their folders are renamed, never deleted: they may hold entries that the survivor lacks. */
+async function retireOldMembers(pending: GoingOn): Promise<StepOutcome<readonly string[]>> {
+  const { folder, journal } = pending;
   const { next, others, oldClusterId } = journal;
-  const { clusterId } = identityOf(g);
+  const { clusterId } = newIdentity(pending);
   const cloud = localProvider(next.name, folder);
   const instances = await provider(cloud.compute.list(clusterLabels(next.name)));
   const kept: string[] = [];
   for (const name of new Set([...others, ...instances.map((instance) => instance.name)])) {
     const instance = instances.find((one) => one.name === name);
+    // The new cluster's member, which an earlier run has started.
     if (instance?.labels[labelKeys.clusterId] === clusterId) continue;
-    if (instance !== undefined) await end(g, instance);
-    const survivor = name === journal.node;
-    const released = await releaseInstance(
-      { registryDir: folder.registry, nodesDir: folder.nodes },
-      name,
-      survivor ? null : `retired-${name}-${oldClusterId.slice(0, 8)}`,
-    );
+    if (instance !== undefined) await stopMember(pending, instance);
+    const isSurvivor = name === journal.node;
+    const keepAs = isSurvivor ? null : `retired-${name}-${oldClusterId.slice(0, 8)}`;
+    const released = await releaseInstance({ registryDir: folder.registry, nodesDir: folder.nodes }, name, keepAs);
     if ("refused" in released) throw new Failure(exit.rejected, released.refused, "end it, then run this again");
-    if (!survivor && released.keptIn !== null) kept.push(released.keptIn);
+    if (!isSurvivor && released.keptIn !== null) kept.push(released.keptIn);
   }
   return [kept, kept.length === 0 ? "there are none here" : `kept: ${kept.join(", ")}`];
 }
 
-/** One that does not end in time is killed: its disk is as it would be after a power cut, and its cluster is no more. */
-async function end({ folder, journal }: GoingOn, instance: Instance): Promise<void> {
+/** Kills a member that does not stop in time. That is safe: its disk is left as after a power cut. */
+async function stopMember({ folder, journal }: GoingOn, instance: Instance): Promise<void> {
   if (!["running", "pending", "stopping"].includes(instance.state)) return;
   const { power } = localProvider(journal.next.name, folder).compute;
   try {
@@ -159,9 +164,9 @@ async function end({ folder, journal }: GoingOn, instance: Instance): Promise<vo
   }
 }
 
-async function startMember(g: GoingOn, context: Context, say: (text: string) => void): Promise<readonly [null, string]> {
-  const { folder, journal, withinMs } = g;
-  const { clusterId, node } = identityOf(g);
+async function startMember(pending: GoingOn, context: Context, say: Report): Promise<StepOutcome<null>> {
+  const { folder, journal, withinMs } = pending;
+  const { clusterId, node } = newIdentity(pending);
   await writeJournal(folder.journal, journal.next);
   const cloud = localProvider(journal.next.name, folder);
   const { instance } = await provider(cloud.compute.ensure(instanceSpec(journal.next, clusterId, node, folder)));
@@ -175,13 +180,13 @@ async function startMember(g: GoingOn, context: Context, say: (text: string) => 
   return [null, `${node.name} answers at ${node.address}`];
 }
 
-async function awaitLeadership(g: GoingOn, context: Context, say: (text: string) => void): Promise<readonly [number, string]> {
-  const { clusterId, node } = identityOf(g);
+async function awaitLeadership(pending: GoingOn, context: Context, say: Report): Promise<StepOutcome<number>> {
+  const { clusterId, node } = newIdentity(pending);
   const connection = await connectContext(context);
   try {
     const api = connection.member(node.address);
     const hint = "its log tells more: aetherd.log in its folder";
-    const index = await waitFor({ what: `${node.name} leads`, withinMs: g.withinMs, say, hint }, async () => {
+    const index = await waitFor({ what: `${node.name} leads`, withinMs: pending.withinMs, say, hint }, async () => {
       const answer = await api.call<MemberAnswer>("GET", apiPaths.health.member);
       if (answer.cluster.id === clusterId && answer.leader?.member === answer.member) return { ready: answer.applied };
       return { waiting: `it is ${answer.role}` };
@@ -192,12 +197,12 @@ async function awaitLeadership(g: GoingOn, context: Context, say: (text: string)
   }
 }
 
-/** Read through the cluster itself, so that it has been seen to commit. */
-async function verifyCluster(g: GoingOn, context: Context): Promise<string> {
-  const { clusterId, node } = identityOf(g);
+/** Reads through the new cluster's API, which proves that it commits. */
+async function verifyCluster(pending: GoingOn, context: Context): Promise<StepOutcome<null>> {
+  const { clusterId, node } = newIdentity(pending);
   const connection = await connectContext(context);
   try {
-    const options = { timeoutMs: g.withinMs };
+    const options = { timeoutMs: pending.withinMs };
     const row = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get, options);
     const { nodes } = await connection.api.call<NodesAnswer>("GET", apiPaths.nodes.list, options);
     const staying = nodes.filter(({ left }) => !left).map(({ name }) => name);
@@ -205,7 +210,7 @@ async function verifyCluster(g: GoingOn, context: Context): Promise<string> {
       const message = `the cluster says that it is ${row.clusterId}, with ${staying.join(", ")}`;
       throw new Failure(exit.failed, message, "keep its folders: this is a defect of Aether");
     }
-    return `one member, ${nodes.length - 1} gone, size ${row.size}`;
+    return [null, `one member, ${nodes.length - 1} gone, size ${row.size}`];
   } finally {
     connection.close();
   }

@@ -22,23 +22,27 @@ const earlierShown = 3;
 /** `aether workload show NAME`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const isRedrawn = call.switched("watch") && shell.outIsTerminal && call.output !== "json";
+    const isJson = call.output === "json";
+    const isRedrawn = call.switched("watch") && shell.outIsTerminal && !isJson;
     const { name } = await readTarget(api, call.arg("workload"), shell);
     for await (const { now, before } of poll(shell, () => readWorkload(api, name))) {
-      // Figures change all the time, and are no reason for another block of lines.
+      // Usage changes all the time, so only a change of the workload itself prints another block.
       if (!isRedrawn && isDeepStrictEqual(now, before)) continue;
       const measured = await withUsage(api, now);
-      const text = call.output === "json" ? `${JSON.stringify(measured)}\n` : render(measured, shell, call.output === "wide");
-      shell.out(isRedrawn ? clearScreen + text : before === undefined || call.output === "json" ? text : `\n${text}`);
+      if (isJson) shell.out(`${JSON.stringify(measured)}\n`);
+      else {
+        const separator = before === undefined ? "" : "\n";
+        shell.out((isRedrawn ? clearScreen : separator) + render(measured, shell, call.output === "wide"));
+      }
       if (!call.switched("watch")) break;
     }
     return exit.done;
   });
 
-/** A cluster of an earlier release has no figures. */
+/** Adds each instance's usage: null where the cluster is too old to report it. */
 async function withUsage(api: Api, workload: WorkloadShown) {
-  const runs = workload.instances.some(({ state }) => state === "running");
-  const rows = runs ? await orNull(readUsage(api, { workload: workload.name })) : null;
+  const isRunning = workload.instances.some(({ state }) => state === "running");
+  const rows = isRunning ? await orNull(readUsage(api, { workload: workload.name })) : null;
   const usages = new Map(rows?.map(({ placement, usage }) => [placement, usage]));
   return { ...workload, instances: workload.instances.map((one) => ({ ...one, usage: usages.get(one.placement) ?? null })) };
 }
@@ -52,6 +56,7 @@ const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
 
 const overdueText = ", overdue: the run before has not ended";
 
+/** What the instances do when their node loses contact. They are named only where they differ. */
 function cutOffText({ name, spec, instances }: WorkloadShown): string {
   const isBound = spec.template.stay === true || spec.type === "daemon" || isTiedToNode(spec.template);
   const texts = {
@@ -93,16 +98,7 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
     { title: "USED BY", cell: (one) => one.name, long: "cut" },
     ...usageColumns,
   ];
-  return [
-    facts,
-    table(instanceColumns(shell.paint), instances),
-    table(
-      usageTable,
-      instances.filter(({ usage }) => usage !== null),
-    ),
-    table(volumeColumns, volumes),
-    notes.join(""),
-  ]
-    .filter((part) => part !== "")
-    .join("\n");
+  const measured = instances.filter(({ usage }) => usage !== null);
+  const tables = [table(instanceColumns(shell.paint), instances), table(usageTable, measured), table(volumeColumns, volumes)];
+  return [facts, ...tables, notes.join("")].filter((part) => part !== "").join("\n");
 }

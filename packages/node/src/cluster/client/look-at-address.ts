@@ -1,11 +1,13 @@
-/** What can be seen of an address without a certificate that it takes: whether somebody is there, and whose certificate he shows. */
+/** A TLS probe without a client certificate: does a process listen at an address, and which member's certificate does it show? */
 import { networkInterfaces } from "node:os";
 import { connect } from "node:tls";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 
 /**
- * `nobody` is said only by the computer that asks, of its own ports. Everything else that is no connection is `unknown`: a firewall, a route
- * or a computer that is off say the same of a member that runs as of one that does not.
+ * - `member`: it shows the certificate of a member of the cluster. The certificate is not verified.
+ * - `somebody`: it accepts TCP connections, but shows no such certificate.
+ * - `nobody`: a port of this computer refuses the connection. Only this proves that no member runs there.
+ * - `unknown`: any other failure to connect. Behind a firewall or a broken route, a running member looks like a stopped one.
  */
 export type Presence =
   | { readonly is: "member"; readonly name: string }
@@ -13,47 +15,47 @@ export type Presence =
   | { readonly is: "nobody" }
   | { readonly is: "unknown"; readonly why: string };
 
-const lookMs = 2_000;
+const timeoutMs = 2_000;
 
-/** Never rejects. A name is that of a member of cluster `clusterId`, as the certificate shown there says; nothing more is believed of it. */
+/** Never rejects. */
 export function lookAtAddress(address: string, clusterId: string): Promise<Presence> {
-  const place = parseAddress(address);
-  if (place === null)
+  const target = parseAddress(address);
+  if (target === null)
     return Promise.resolve({ is: "unknown", why: `${JSON.stringify(address)} is no address that this version can ask` });
   return new Promise((resolve) => {
     let accepted = false;
-    const socket = connect({ ...place, rejectUnauthorized: false });
+    const socket = connect({ ...target, rejectUnauthorized: false });
     const timer = setTimeout(
-      () => end(accepted ? "accepts connections and says nothing" : `no answer within ${lookMs / 1000} s`),
-      lookMs,
+      () => fail(accepted ? "accepts connections and says nothing" : `no answer within ${timeoutMs / 1000} s`),
+      timeoutMs,
     );
-    const give = (presence: Presence): void => {
+    const finish = (presence: Presence): void => {
       clearTimeout(timer);
       socket.destroy();
       resolve(presence);
     };
-    const end = (why: string): void => give(accepted ? { is: "somebody", why } : { is: "unknown", why });
+    const fail = (why: string): void => finish(accepted ? { is: "somebody", why } : { is: "unknown", why });
     socket.once("connect", () => (accepted = true));
     socket.once("secureConnect", () => {
       const names = socket.getPeerCertificate().subjectaltname ?? "";
       const name = new RegExp(`aether://${clusterId}/member/([A-Za-z0-9._-]+)`).exec(names)?.[1];
-      if (name === undefined) end("accepts connections, with a certificate that is no member's of this cluster");
-      else give({ is: "member", name });
+      if (name === undefined) fail("accepts connections, with a certificate that is no member's of this cluster");
+      else finish({ is: "member", name });
     });
     socket.on("error", (error: NodeJS.ErrnoException) => {
-      if (!accepted && refusedHere(error)) give({ is: "nobody" });
-      else end(accepted ? `accepts connections, and TLS fails (${error.code ?? error.message})` : (error.code ?? error.message));
+      if (!accepted && isRefusedLocally(error)) finish({ is: "nobody" });
+      else fail(accepted ? `accepts connections, and TLS fails (${error.code ?? error.message})` : (error.code ?? error.message));
     });
-    socket.once("close", () => end("accepts connections and closes them"));
+    socket.once("close", () => fail("accepts connections and closes them"));
   });
 }
 
-/** A name may have several addresses: all of them must be this computer's, and refuse. */
-function refusedHere(error: NodeJS.ErrnoException & { readonly address?: string }): boolean {
+/** A host name may resolve to several addresses. All must be this computer's, and all must refuse. */
+function isRefusedLocally(error: NodeJS.ErrnoException & { readonly address?: string }): boolean {
   if (error instanceof AggregateError)
-    return error.errors.length > 0 && error.errors.every((one) => refusedHere(one as NodeJS.ErrnoException));
-  return error.code === "ECONNREFUSED" && error.address !== undefined && isOurs(error.address);
+    return error.errors.length > 0 && error.errors.every((one) => isRefusedLocally(one as NodeJS.ErrnoException));
+  return error.code === "ECONNREFUSED" && error.address !== undefined && isLocalAddress(error.address);
 }
 
-const isOurs = (host: string): boolean =>
+const isLocalAddress = (host: string): boolean =>
   isLoopback(host) || Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === host) === true);

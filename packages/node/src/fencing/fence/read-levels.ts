@@ -1,4 +1,4 @@
-/** Whether each level of a node would work now. It switches nothing. */
+/** Probes whether each fence level of a node would work now. It only reads, and never changes the power. */
 import { leaseWaitOf } from "@aether/core/internal/fencing/fence/steps";
 import type { LeaseLevel, PowerLevel } from "@aether/core/internal/fencing/levels/levels";
 import { levelsOf } from "@aether/core/internal/fencing/levels/state";
@@ -10,42 +10,44 @@ import type { PowerReading, PowerSwitch } from "../devices/power-switch.ts";
 type Ports = Pick<FencePorts, "timers" | "openSwitch">;
 type Reading = PowerStatus["readings"][number];
 
-const readMs = 15_000;
+const timeoutMs = 15_000;
 
-export async function readLevels(p: Ports, world: World, node: string): Promise<Omit<PowerStatus, "readBy">> {
+export async function readLevels(ports: Ports, world: World, node: string): Promise<Omit<PowerStatus, "readBy">> {
   const readings = await Promise.all(
     levelsOf(world, node).map((level) =>
-      level.type === "lease" ? Promise.resolve(ofLease(world, node, level)) : ofSwitch(p, node, level),
+      level.type === "lease" ? Promise.resolve(probeLease(world, node, level)) : probeDevice(ports, node, level),
     ),
   );
   return { node, power: readings.find(({ usable, power }) => usable && power !== null)?.power ?? "unknown", readings };
 }
 
-function ofLease(world: World, node: string, level: LeaseLevel): Reading {
-  const wait = leaseWaitOf(world, node, level);
-  const usable = typeof wait === "number";
-  return { level: "lease", usable, power: null, evidence: usable ? `proves after ${Math.ceil(wait / 1_000)} s` : wait };
+function probeLease(world: World, node: string, level: LeaseLevel): Reading {
+  const waitMsOrReason = leaseWaitOf(world, node, level);
+  const usable = typeof waitMsOrReason === "number";
+  const evidence = usable ? `proves after ${Math.ceil(waitMsOrReason / 1_000)} s` : waitMsOrReason;
+  return { level: "lease", usable, power: null, evidence };
 }
 
-async function ofSwitch({ timers, openSwitch }: Ports, node: string, level: PowerLevel): Promise<Reading> {
-  const [abort, late] = [new AbortController(), Promise.withResolvers<PowerReading>()];
-  const cancel = timers.after(readMs, () => {
-    late.resolve({ power: "unknown", evidence: `no answer within ${readMs / 1_000} s` });
+async function probeDevice({ timers, openSwitch }: Ports, node: string, level: PowerLevel): Promise<Reading> {
+  const abort = new AbortController();
+  const timedOut = Promise.withResolvers<PowerReading>();
+  const cancel = timers.after(timeoutMs, () => {
+    timedOut.resolve({ power: "unknown", evidence: `no answer within ${timeoutMs / 1_000} s` });
     abort.abort();
   });
-  const { power, evidence } = await Promise.race([late.promise, readOnce(() => openSwitch(node, level, abort.signal))]);
+  const { power, evidence } = await Promise.race([timedOut.promise, readPower(() => openSwitch(node, level, abort.signal))]);
   cancel();
   return { level: level.type, usable: power !== "unknown", power, evidence };
 }
 
-async function readOnce(open: () => Promise<PowerSwitch>): Promise<PowerReading> {
-  let power: PowerSwitch | undefined;
+async function readPower(open: () => Promise<PowerSwitch>): Promise<PowerReading> {
+  let device: PowerSwitch | undefined;
   try {
-    power = await open();
-    return await power.read();
+    device = await open();
+    return await device.read();
   } catch (error) {
     return { power: "unknown", evidence: error instanceof Error ? error.message : String(error) };
   } finally {
-    await power?.close();
+    await device?.close();
   }
 }

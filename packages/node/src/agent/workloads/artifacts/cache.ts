@@ -18,14 +18,14 @@ export interface MemberAccess {
   readonly addresses: readonly string[];
 }
 
-const roundsMax = 5;
+const stalledRoundsMax = 5;
 const unusedMs = 3_600_000;
 const collectMs = 300_000;
 
 export class ArtifactCache {
   readonly #folder: ArtifactFolder;
   readonly #access: () => MemberAccess;
-  /** Undefined until `keepOnly` has said. */
+  /** Undefined until the first `keepOnly`. Until then nothing is deleted. */
   #wanted: Set<string> | undefined;
 
   /** `access` is `() => ({ key, ...agent.access })`. */
@@ -56,8 +56,14 @@ export class ArtifactCache {
     this.#wanted = new Set(digests);
   }
 
+  /**
+   * Each round tries every member, from a random one on, and resumes the partial file. Only stalled rounds count towards giving up:
+   * those that got no further than an earlier one, and in which no member was merely busy.
+   */
   async #download(digest: string, signal: AbortSignal): Promise<void> {
-    for (let rounds = 1, most = 0; ;) {
+    let stalledRounds = 0;
+    let receivedMax = 0;
+    for (;;) {
       const access = this.#access();
       const sources = access.addresses.map((address) => memberSource(address, access, digest, signal));
       sources.push(...sources.splice(0, Math.floor(Math.random() * sources.length)));
@@ -66,15 +72,16 @@ export class ArtifactCache {
       } catch (error) {
         const received = await this.#folder.received(digest);
         const isBusy = error instanceof AggregateError && error.errors.some((one) => one instanceof MemberBusy);
-        if (received <= most && !isBusy && ++rounds > roundsMax) throw error;
-        most = Math.max(most, received);
+        if (received <= receivedMax && !isBusy) stalledRounds += 1;
+        if (stalledRounds >= stalledRoundsMax) throw error;
+        receivedMax = Math.max(receivedMax, received);
         if (error instanceof NoRoom) await this.#collect(0);
-        else await sleep(Math.random() * (isBusy ? 5_000 : 100 * 2 ** rounds), undefined, { signal });
+        else await sleep(Math.random() * (isBusy ? 5_000 : 200 * 2 ** stalledRounds), undefined, { signal });
       }
     }
   }
 
-  /** What cannot be deleted now is tried again at the next time. */
+  /** Deletes artifacts that have been unwanted for `graceMs`. The next collection repeats what fails. */
   #collect(graceMs: number): Promise<void> {
     return this.#folder.collect((digest) => this.#wanted?.has(digest) ?? true, graceMs).catch(() => undefined);
   }

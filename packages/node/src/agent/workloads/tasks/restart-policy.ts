@@ -1,4 +1,4 @@
-/** What follows the end of a run. */
+/** The restart policy: whether and when a task starts again after its process has ended. */
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Phase } from "@aether/core/internal/workloads/placement/transitions";
@@ -6,10 +6,18 @@ import type { TaskRecord } from "./ports.ts";
 
 /** After so long of being ready, earlier restarts no longer count as "in a row". */
 export const steadyMs = 60_000;
-/** What doubles in place of a delay of 0. */
+/** The base of the back-off when `delay` is 0, so that a crash loop still slows down. */
 const zeroDelayMs = 50;
 export const unknownExit: Exit = { code: null, signal: null, oom: false };
 
+/**
+ * The task's next record. The first outcome that applies wins:
+ * - `stopped` or `failed`, if the agent ended it on an order or evicted it;
+ * - `restarting` at once and uncounted, if a restart was ordered or the node interrupted a task that is no job;
+ * - `succeeded`, if it exited with 0 by itself and need not run always;
+ * - `failed`, if it may not be restarted or has used up its attempts;
+ * - `restarting` after an exponential back-off.
+ */
 export function afterExit(record: TaskRecord, { type, template }: Assignment, exit: Exit, now: number): TaskRecord {
   const { cause, report, readyAt } = record;
   const { when, attempts, delayMs, delayMaxMs } = template.restart;
@@ -23,16 +31,21 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
     readyAt: null,
     report: { ...report, phase, exit, health, message, restarts },
   });
+  const isJob = type === "job";
+  const endedByItself = cause === null;
   if (cause?.why === "ordered") return next("stopped");
   if (cause?.why === "evicted") return next("failed");
-  if (cause?.why === "rerun" || (cause?.why === "interrupted" && type !== "job")) return next("restarting");
-  if (cause === null && exit.code === 0 && (when !== "always" || type === "job")) return next("succeeded");
-  // A job whose end nobody saw may have done its work.
-  if (when === "never" || (type === "job" && cause === null && exit.code === null && exit.signal === null)) return next("failed");
-  const inRow = readyAt !== null && now - readyAt >= steadyMs ? 0 : record.restartsInRow;
+  if (cause?.why === "rerun" || (cause?.why === "interrupted" && !isJob)) return next("restarting");
+  if (endedByItself && exit.code === 0 && (when !== "always" || isJob)) return next("succeeded");
+  if (when === "never") return next("failed");
+  // A job whose exit nobody saw may have done its work, and must not do it twice.
+  if (isJob && endedByItself && exit.code === null && exit.signal === null) return next("failed");
+  const wasSteady = readyAt !== null && now - readyAt >= steadyMs;
+  const inRow = wasSteady ? 0 : record.restartsInRow;
   if (attempts !== null && inRow >= attempts)
     return next("failed", `${reason}; restarts in a row have reached their cap of ${attempts}`);
-  const waitMs = Math.min(delayMaxMs, (inRow > 0 ? delayMs || zeroDelayMs : delayMs) * 2 ** Math.min(inRow, 32));
+  const baseMs = delayMs === 0 && inRow > 0 ? zeroDelayMs : delayMs;
+  const waitMs = Math.min(delayMaxMs, baseMs * 2 ** Math.min(inRow, 32));
   const message = `${reason}; it restarts after ${waitMs / 1_000} s`;
   return { ...next("restarting", message, report.restarts + 1), restartsInRow: inRow + 1, startAt: now + waitMs };
 }
