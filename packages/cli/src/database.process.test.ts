@@ -5,8 +5,8 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";
 

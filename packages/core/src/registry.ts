@@ -34,8 +34,8 @@ import { nodeReboot, reboot } from "./maintenance/reboot/nouns.ts";
 import { routing } from "./delivery/routing/routing.ts";
 import { rotation, rotationReceipt } from "./identity/rotation/rotation.ts";
 import { pool } from "./workloads/pool/pool.ts";
-import { power } from "./metal/machine-power/nouns.ts";
-import { auction, placement, volume, workload } from "./workloads/scheduler/nouns.ts";
+import { power } from "./metal/power/nouns.ts";
+import { auction } from "./workloads/scheduler/nouns.ts";
 import { secretGrants } from "./secret-grants.ts";
 import { secretStore } from "./workloads/secret-store/secret-store.ts";
 import { secretVersion } from "./workloads/secret-version/secret-version.ts";
@@ -46,6 +46,9 @@ import { setting } from "./cluster/setting/setting.ts";
 import { threshold } from "./monitoring/threshold/threshold.ts";
 import { upgrade } from "./cluster/upgrade/upgrade.ts";
 import { volumeCatalog, volumeJob } from "./storage/backup/nouns.ts";
+import { volume } from "./storage/volume/volume.ts";
+import { workload } from "./workloads/workload/workload.ts";
+import { placement } from "./workloads/placement/placement.ts";
 
 const listed: readonly Noun[] = [
   // One a line. A backup holds those that declare `backup`, in this order.

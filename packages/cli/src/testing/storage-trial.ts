@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { waitFor } from "../base/terminal/wait.ts";
 import { Operator } from "./operator.ts";
 

@@ -116,6 +116,13 @@ export const apiPaths = {
     held: "/v1/peer/artifacts",
     hold: (digest: string) => `/v1/peer/artifacts/${encode(digest)}`,
   },
+  pools: {
+    list: "/v1/pools",
+    get: (name: string) => `/v1/pools/${encode(name)}`,
+    impact: (name: string) => `/v1/pools/${encode(name)}/impact`,
+    set: (name: string) => `/v1/pools/${encode(name)}`,
+    remove: (name: string) => `/v1/pools/${encode(name)}`,
+  },
   declarations: {
     all: "/v1/declarations",
     plan: "/v1/declarations/plan",
@@ -147,6 +154,12 @@ export const apiPaths = {
     forget: (name: string) => `/v1/machines/${encode(name)}/forget`,
     adopt: (name: string) => `/v1/nodes/${encode(name)}/adopt`,
   },
+  tenants: {
+    list: "/v1/tenants",
+    get: (name: string) => `/v1/tenants/${encode(name)}`,
+    set: (name: string) => `/v1/tenants/${encode(name)}`,
+    remove: (name: string) => `/v1/tenants/${encode(name)}`,
+  },
   workloads: {
     list: "/v1/workloads",
     states: "/v1/workload-states",
@@ -164,19 +177,6 @@ export const apiPaths = {
     promoteVolume: (id: string) => `/v1/volumes/${encode(id)}/promote`,
     chooseVolumeNode: (id: string) => `/v1/volumes/${encode(id)}/choose`,
     deleteVolume: (id: string) => `/v1/volumes/${encode(id)}`,
-  },
-  pools: {
-    list: "/v1/pools",
-    get: (name: string) => `/v1/pools/${encode(name)}`,
-    impact: (name: string) => `/v1/pools/${encode(name)}/impact`,
-    set: (name: string) => `/v1/pools/${encode(name)}`,
-    remove: (name: string) => `/v1/pools/${encode(name)}`,
-  },
-  tenants: {
-    list: "/v1/tenants",
-    get: (name: string) => `/v1/tenants/${encode(name)}`,
-    set: (name: string) => `/v1/tenants/${encode(name)}`,
-    remove: (name: string) => `/v1/tenants/${encode(name)}`,
   },
   volumeBackups: {
     list: "/v1/volume-backups",

@@ -10,7 +10,7 @@ import { feedRoutes, logRoutes } from "./log-routes.ts";
 import { diagnosticRoutes, healthRoutes, memberRoutes } from "./member-routes.ts";
 import { peerRoutes } from "./peer-routes.ts";
 
-export const routeGroups: readonly RouteGroup[] = [
+export const routeGroups: readonly RouteGroup[] = mergeGroups([
   healthRoutes,
   verdictRoutes,
   rosterRoutes,
@@ -23,6 +23,14 @@ export const routeGroups: readonly RouteGroup[] = [
   memberRoutes,
   diagnosticRoutes,
   peerRoutes,
-];
+]);
 
 export const allRoutes: readonly Route[] = routeGroups.flatMap((group) => Object.values(group.routes));
+
+/** Several nouns may add routes to one group. */
+function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
+  const merged = new Map<string, RouteGroup>();
+  for (const group of groups)
+    merged.set(group.name, { ...group, routes: { ...merged.get(group.name)?.routes, ...group.routes } });
+  return [...merged.values()];
+}

@@ -23,6 +23,8 @@ export interface Table<R = unknown, I extends string = string> {
   readonly due?: (row: R) => number | null;
 }
 
+export type RowOf<T> = T extends Table<infer R> ? R : never;
+
 /** By name. A sum of 0 may be missing. */
 export type Sums = Readonly<Record<string, number>>;
 

@@ -2,7 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
-import type { NodeInstances } from "@aether/core/internal/workloads/scheduler/routes";
+import type { NodeInstances } from "@aether/core/internal/workloads/workload/routes";
 import { useMemo } from "preact/hooks";
 import { shown, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";

@@ -1,6 +1,6 @@
 /** The list of workloads, and one with its instances, an auction and its output. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { WorkloadsAnswer } from "@aether/core/internal/workloads/scheduler/routes";
+import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/routes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { isPast, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";

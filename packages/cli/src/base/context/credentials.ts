@@ -1,5 +1,5 @@
 /** The files of a context, read and judged: a member that refuses a certificate hangs up without saying why. */
-import { addLine, loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { addLine, loginIdOf } from "@aether/core/internal/kernel/person";
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
 import { personOf, readPerson, type Person } from "../pki/person.ts";
 import { Failure } from "../terminal/failure.ts";

@@ -1,6 +1,6 @@
 /** Who a person is: by their account on this computer, and by their certificate. */
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import { isPersonRole, nearestName, type PersonRole } from "@aether/core/internal/identity/operator/person";
+import { isPersonRole, nearestName, type PersonRole } from "@aether/core/internal/kernel/person";
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";

@@ -1,5 +1,5 @@
 /** The cluster's certificates on the operator's machine. What is there and sound is kept; what is due or not valid now is renewed. */
-import { personDays } from "@aether/core/internal/identity/operator/person";
+import { personDays } from "@aether/core/internal/kernel/person";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";

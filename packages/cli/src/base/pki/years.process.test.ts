@@ -1,5 +1,5 @@
 /** One cluster through ten years. Daemons and commands read their clock from one file, so time passes while they run. */
-import { dayMs } from "@aether/core/internal/identity/operator/person";
+import { dayMs } from "@aether/core/internal/kernel/person";
 import { spawn, type ChildProcess } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";

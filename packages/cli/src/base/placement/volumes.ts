@@ -1,6 +1,6 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Api } from "../context/api.ts";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { exit, Failure } from "../terminal/failure.ts";

@@ -1,6 +1,6 @@
 /** What a restore has not brought back, each with its command. */
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
-import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
 import type { RestorePlan } from "../context/api.ts";
 import { printable } from "../terminal/printable.ts";
 

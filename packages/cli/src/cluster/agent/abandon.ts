@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { GenerationAnswer } from "@aether/core/internal/cluster/generation/routes";
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";

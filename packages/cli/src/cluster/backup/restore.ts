@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
 import type { RestorePlan, RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { confirm } from "../../base/terminal/confirm.ts";

@@ -6,7 +6,7 @@ import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { isMachineDrain, isRebootDrain } from "@aether/core/internal/cluster/member/borrowed-drain";
-import type { LooseEnd } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { writerOf, type VolumeRow } from "@aether/core/internal/storage/volume/state";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";

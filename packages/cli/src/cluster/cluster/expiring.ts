@@ -1,5 +1,5 @@
 /** Certificates that end within a month, for `aether cluster status`. Those that renew do so long before, so each of these needs somebody. */
-import { dayMs, loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { dayMs, loginIdOf } from "@aether/core/internal/kernel/person";
 import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { OperatorsAnswer } from "../../base/context/api.ts";

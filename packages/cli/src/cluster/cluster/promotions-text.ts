@@ -1,5 +1,5 @@
 /** The lines of `aether cluster status` about replicas that can be promoted, and that the leader has not promoted by itself. */
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";

@@ -1,5 +1,5 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { PoolSummary } from "@aether/core/internal/workloads/scheduler/pool-routes";
+import type { PoolSummary } from "@aether/core/internal/workloads/pool/routes";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { readNodes } from "../../base/nodes/roster.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -6,7 +6,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { Manager, Slot, Vlan, Vlans } from "@aether/core/internal/fencing/chassis/events";
 import { parseRanges, rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
-import type { TenantShown } from "@aether/core/internal/workloads/scheduler/tenant-routes";
+import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
 import type { Api, Written } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { plainFingerprint, readCertificates } from "../../base/pki/device-trust.ts";

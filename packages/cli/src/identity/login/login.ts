@@ -6,7 +6,7 @@ import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
 import type { Issued, Wish } from "@aether/core/internal/identity/login/protocol";
-import { isPersonRole } from "@aether/core/internal/identity/operator/person";
+import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { makeKey } from "@aether/node/internal/agent/link/keys";
 import { givenEndpoint } from "../../base/context/connection.ts";
 import { readContexts, saveContext, type Context } from "../../base/context/contexts.ts";

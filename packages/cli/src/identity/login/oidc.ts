@@ -5,7 +5,7 @@ import { roleText } from "@aether/core/internal/identity/login/grants";
 import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import type { Finding } from "@aether/core/internal/identity/login/routes";
-import { isPersonRole } from "@aether/core/internal/identity/operator/person";
+import { isPersonRole } from "@aether/core/internal/kernel/person";
 import type { Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { withFeature } from "../../base/context/with-feature.ts";

@@ -1,7 +1,7 @@
 /** Which context a login belongs to. It never replaces the key of an access file. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { chooseContext, isImported, readContexts, type Context } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { readPerson } from "../../base/pki/person.ts";

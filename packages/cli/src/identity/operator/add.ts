@@ -1,5 +1,5 @@
 import { qualified } from "@aether/core/internal/kernel/tenancy";
-import { daysMax } from "@aether/core/internal/identity/operator/person";
+import { daysMax } from "@aether/core/internal/kernel/person";
 import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";

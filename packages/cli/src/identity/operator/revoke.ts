@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { revokedTokensMax, type RevokedTokens } from "@aether/core/internal/identity/operator/tokens";
 import { membersBehind } from "../../base/members/behind.ts";
 import type { Written } from "../../base/context/api.ts";

@@ -1,6 +1,6 @@
 /** `aether machine power` and `bmc`: the operations of nodes, under the name that the machine's switches have. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MachineSwitch } from "@aether/core/internal/metal/machine-power/routes";
+import type { MachineSwitch } from "@aether/core/internal/metal/power/routes";
 import { confirmOff } from "../../fencing/fence/confirm.ts";
 import { levelsOperation } from "../../fencing/fence/levels.ts";
 import { powerOperation } from "../../fencing/fence/power.ts";

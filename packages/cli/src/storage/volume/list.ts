@@ -1,8 +1,8 @@
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { allItems } from "../../base/context/list-items.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";

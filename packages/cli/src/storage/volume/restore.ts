@@ -1,5 +1,5 @@
 import type { Backup, JobTask } from "@aether/core/internal/storage/job/shapes";
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";

@@ -1,6 +1,6 @@
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";

@@ -1,8 +1,8 @@
 /** A node with three kinds of volumes is fenced and comes back, on a local cluster. The tests build on each other. */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { VolumeShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { afterAll, describe, expect, it } from "vitest";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
 

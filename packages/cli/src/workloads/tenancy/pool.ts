@@ -3,7 +3,7 @@ import { GroupName } from "@aether/core/internal/kernel/labels";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { Pool } from "@aether/core/internal/workloads/pool/events";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
-import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/internal/workloads/scheduler/pool-routes";
+import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/internal/workloads/pool/routes";
 import type { Api, Written } from "../../base/context/api.ts";
 import { labelsText, parseLabel } from "../../base/nodes/profile.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

@@ -1,6 +1,6 @@
 /** `aether tenant set|list|show|remove`. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { TenantShown } from "@aether/core/internal/workloads/scheduler/tenant-routes";
+import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
 import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/tenant/events";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";

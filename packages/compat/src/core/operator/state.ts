@@ -10,5 +10,5 @@ export {
   isPersonRole,
   personDays,
   personRoles,
-} from "@aether/core/internal/identity/operator/person";
+} from "@aether/core/internal/kernel/person";
 export const evolveOperator = withAnyEvent(current.evolveOperator);

@@ -2,7 +2,7 @@
 import { tokenIdOf } from "../agent-protocol/token.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
+import { actorRefusal } from "../cluster/access.ts";
 import { CreateAgentToken, ForgetAgentToken, RevokeAgentToken } from "./commands.ts";
 import { AgentTokenCreated, AgentTokenForgotten, AgentTokenRevoked } from "./events.ts";
 import { changedProfile, defaultProfile } from "../../kernel/labels.ts";

@@ -1,5 +1,5 @@
 /** What a blueprint, or a return to an earlier release, changes of an application's jobs. */
-import { underPolicies } from "../../metal/objects/policies.ts";
+import { underPolicies } from "../../workloads/workload/policies.ts";
 import { deployments } from "../deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -8,7 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { heldBy, jobFaults, type DeclaredJob } from "../release/job.ts";
 import { deploymentId, type DeclaredService } from "../release/release.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
-import { declareRefusal } from "../../workloads/scheduler/workload-rules.ts";
+import { declareRefusal } from "../../workloads/workload/decide.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadStaged } from "../../workloads/workload/events.ts";
 import { eventsTo } from "../../workloads/workload/restore.ts";

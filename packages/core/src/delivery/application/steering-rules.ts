@@ -5,9 +5,9 @@ import { allows, isFinal, type State } from "../deployment/transitions.ts";
 import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
 import { serviceOf } from "../release/release.ts";
 import { percentText } from "../release/rollout.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { release } from "./progress.ts";
 import { visibleService } from "./state.ts";
 

@@ -10,7 +10,7 @@ import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
 import { http2Key, level6RouteKeys, usesHttp2 } from "./features.ts";
 import { isWildcard, wildcardOver } from "./plan.ts";
-import { isPortOfMembers, isPortOfOthers } from "./ports.ts";
+import { isPortOfMembers, isPortOfOthers } from "../../workloads/tenant/ports.ts";
 import { anyHost, instancesMax, isHttp, routeText, wholeWeight, type HttpRoute, type Route, type Routing } from "./spec.ts";
 import { routings, routingsMax } from "./state.ts";
 

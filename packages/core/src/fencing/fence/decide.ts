@@ -7,10 +7,11 @@ import { reject } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned } from "../../workloads/placement/events.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
 import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
 import { Guards } from "./guards.ts";
-import { contactOf, incarnationOf, runningOn } from "./review.ts";
+import { runningOn } from "./review.ts";
 import { fences } from "./state.ts";
 import { pendingStates, type FenceState } from "./transitions.ts";
 

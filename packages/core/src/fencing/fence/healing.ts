@@ -9,10 +9,11 @@ import type { World } from "../../kernel/world.ts";
 import { volumesOn } from "../../cluster/member/holdings.ts";
 import { members } from "../../cluster/member/state.ts";
 import { boxKey, placements } from "../../workloads/placement/state.ts";
+import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { ReplaceFencedMachine, RequestHealingFence } from "./commands.ts";
 import { FenceClosed, FenceRequested } from "./events.ts";
 import { Guards } from "./guards.ts";
-import { contactOf, hasNewMachine, incarnationOf } from "./review.ts";
+import { hasNewMachine } from "./review.ts";
 import { fences } from "./state.ts";
 
 export const healingRules = [

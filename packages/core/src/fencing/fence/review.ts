@@ -8,6 +8,7 @@ import { members } from "../../cluster/member/state.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { boxKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolOf, rulesOf } from "../../workloads/pool/state.ts";
+import { incarnationOf, contactOf } from "../../cluster/agent/contact.ts";
 import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
 import type { Guards } from "./guards.ts";
 import { fences, type FenceRow } from "./state.ts";
@@ -41,23 +42,9 @@ export function startOf(world: World, node: string, row: FenceRow): number {
   return row.state === "unproven" && levelsOf(world, node).length === 0 ? Infinity : row.notBefore;
 }
 
-export const incarnationOf = (world: World, node: string): number | null => world.get(agents, node)?.row.incarnation ?? null;
-
 /** The singletons of a box that only a switch or a statement proves ended. */
 export const runningOn = (world: World, node: string, incarnation = incarnationOf(world, node)): readonly PlacementRow[] =>
   world.by(placements, "singleton", boxKey(node, incarnation ?? -1)).flatMap(({ row }) => (row.whenCutOff === "run" ? row : []));
-
-/** Its agent's; a member's own only if it has none. */
-export function contactOf(world: World, node: string) {
-  const agent = world.get(agents, node)?.row;
-  return agent !== undefined && isJudged(agent) ? agent.contact : memberContactOf(world, node);
-}
-
-/** Nobody listens for a member that has left, so its row would stay `reachable` for ever. */
-export function memberContactOf(world: World, node: string) {
-  const row = world.get(members, node)?.row;
-  return row === undefined || (row.left && row.contact !== "lost") ? "unknown" : row.contact;
-}
 
 /** Whether a member's machine has come after the fence. A member has no incarnation that would tell. */
 export function hasNewMachine(world: World, node: string, { requested }: FenceRow): boolean {

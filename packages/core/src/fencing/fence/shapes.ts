@@ -4,20 +4,11 @@ import { Fencing } from "../levels/events.ts";
 import { Level, LevelType } from "../levels/levels.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { contacts } from "../../cluster/member/transitions.ts";
+import { Progress } from "../../workloads/placement/fence-progress.ts";
 import { Cause, Closure, Hold, Prover } from "./events.ts";
 import { fenceStates } from "./transitions.ts";
 
 const { NullOr, String: Text, Struct } = Schema;
-
-export const Progress = Struct({
-  waitsFor: NullOr(Schema.Literals(["delay", "guard", "power", "second-reading", "lease", "retry", "statement", "return"])),
-  /** The same in words. It holds no evidence, because tenants read it too. */
-  status: Text,
-  needsPerson: Schema.Boolean,
-  /** What an operator can type to go on, and when that is right. */
-  next: NullOr(Struct({ when: Text, command: Text })),
-});
-export type Progress = typeof Progress.Type;
 
 export const FenceShown = named(
   "Fence",

@@ -4,8 +4,9 @@ import { declaredLevels, fencings, levelsOf } from "../levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { endsByFence, placements, type PlacementRow } from "../../workloads/placement/state.ts";
-import { hasLeft, poolOfNode, progressOf, strandedProgress } from "./progress.ts";
-import { contactOf, incarnationOf, runningOn, startOf } from "./review.ts";
+import { hasLeft, poolOfNode, progressOf, strandedProgress } from "../../workloads/placement/fence-progress.ts";
+import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
+import { runningOn, startOf } from "./review.ts";
 import type { FenceShown, LevelsShown } from "./shapes.ts";
 import { fences } from "./state.ts";
 

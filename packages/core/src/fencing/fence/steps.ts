@@ -7,10 +7,11 @@ import { reject, type Command, type Decide, type Decision } from "../../kernel/c
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import type { PlacementRow } from "../../workloads/placement/state.ts";
+import { contactOf, incarnationOf, memberContactOf } from "../../cluster/agent/contact.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
-import { contactOf, incarnationOf, interruption, memberContactOf, review, runningOn, startOf } from "./review.ts";
+import { interruption, review, runningOn, startOf } from "./review.ts";
 import { fences, type FenceRow } from "./state.ts";
 import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
 

@@ -3,7 +3,6 @@ import { isInherited } from "../../cluster/cluster/state.ts";
 import { budgetRefusal, disruptionBeside, takeBudget } from "../../cluster/disruption/state.ts";
 import { Evidence } from "../fence/events.ts";
 import { Guards, isGoingDown } from "../fence/guards.ts";
-import { incarnationOf } from "../fence/review.ts";
 import { fences } from "../fence/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
 import { isSwitchable, nodeOfMachine } from "../levels/state.ts";
@@ -12,6 +11,7 @@ import { reject, type Command, type Decide, type DecideContext, type Decision, t
 import { truncated } from "../../kernel/fields.ts";
 import type { World } from "../../kernel/world.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
+import { incarnationOf } from "../../cluster/agent/contact.ts";
 import { FailPower, ForgetPower, OrderPower, RecordPower, RequestBoot, RequestPower, SettlePower } from "./commands.ts";
 import {
   PowerBootChosen,

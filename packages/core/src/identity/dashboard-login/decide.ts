@@ -1,6 +1,6 @@
 /** The rules of links and sessions. */
 import { reject } from "../../kernel/command.ts";
-import { actorRefusal } from "../operator/decide.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { CreateDashboardLink, EndDashboardSession, ExpireDashboardSession, OpenDashboardSession } from "./commands.ts";
 import { DashboardLinkCreated, DashboardSessionEnded, DashboardSessionOpened } from "./events.ts";
 import { linkMs } from "./protocol.ts";

@@ -1,8 +1,8 @@
 /** A one-time link to the dashboard, which becomes a browser's session. The row goes when either ends. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import type { PersonRole } from "../operator/person.ts";
-import { recoveredAt } from "../operator/view.ts";
+import type { PersonRole } from "../../kernel/person.ts";
+import { recoveredAt } from "../../cluster/cluster/access.ts";
 import { lastRotation } from "../rotation/state.ts";
 import type { DashboardEvent } from "./events.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { qualifiedPersonName } from "../../kernel/grammar.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
-import { loginIdOf, loginName } from "../operator/person.ts";
+import { loginIdOf, loginName } from "../../kernel/person.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { SetOidcProvider } from "./commands.ts";
 import { sessionsMax } from "./events.ts";

@@ -1,5 +1,5 @@
 /** What `aether login` and a member say to each other on the port for agents (docs/internals/identity/login.md). No imports at run time. */
-import type { PersonRole } from "../operator/person.ts";
+import type { PersonRole } from "../../kernel/person.ts";
 
 export const loginPath = "/v1/login";
 /** The redirect URI that is registered at the provider, apart from the port (RFC 8252, 7.3). */

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RevocationReason } from "../operator/events.ts";
-import { recoveredAt } from "../operator/view.ts";
+import { recoveredAt } from "../../cluster/cluster/access.ts";
 import { EndLogins, RemoveOidcProvider, SetOidcProvider } from "./commands.ts";
 import { noProvider } from "./decide.ts";
 import { Grant, OidcProvider, providerId, providerOf } from "./provider.ts";

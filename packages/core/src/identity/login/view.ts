@@ -1,7 +1,7 @@
 /** Which certificates of logins count. Unlike those of access files, one that the rows do not hold is refused. */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { loginIdOf } from "../operator/person.ts";
+import { loginIdOf } from "../../kernel/person.ts";
 import { logins } from "./state.ts";
 
 /** Why this certificate is refused at `now`, or null. Without `issue`, any of that name will do. `world` is null until the store is open. */

@@ -1,6 +1,6 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { dayText } from "../../kernel/text/day-text.ts";
-import { dayMs } from "./person.ts";
+import { dayMs } from "../../kernel/person.ts";
 import type { OperatorRow } from "./state.ts";
 
 export const accessEnding: Condition<OperatorRow> = {

@@ -4,10 +4,10 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
-import { addLine, dayMs, loginIdOf, personDays } from "./person.ts";
+import { addLine, dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
 import { operators } from "./state.ts";
 import { revokeTokensOf } from "./tokens.ts";
-import { accessRefusal, allOperators, operatorOf } from "./view.ts";
+import { accessRefusal, allOperators, operatorOf, actorRefusal } from "../../cluster/cluster/access.ts";
 
 /** Revoked names count: their rows are what refuses them. */
 export const operatorsMax = 2_000;
@@ -78,12 +78,6 @@ function isLastOperator(world: World, name: string, at: number): boolean {
 export function loginActorRefusal({ actor }: DecideContext, act: string): Rejection | null {
   if (loginIdOf(actor.name) === undefined) return null;
   return reject("forbidden", `${actor.name} came by aether login, and may not ${act}`, "ask an operator who has an access file");
-}
-
-/** Members refuse a person once they have applied the revocation; the leader decides ahead of that. */
-export function actorRefusal(world: World, { actor, at }: DecideContext): Rejection | null {
-  const row = operatorOf(world, actor.name);
-  return row === undefined || row.revoked === null ? null : accessRefusal(actor.name, row.issue, row, at);
 }
 
 /** Tenants exist from feature level 3 on, so no earlier release meets such a name. Their folder imports this one. */

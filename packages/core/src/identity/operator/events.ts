@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, text, Timestamp } from "../../kernel/fields.ts";
-import { daysMax, personRoles } from "./person.ts";
+import { daysMax, personRoles } from "../../kernel/person.ts";
 
 export const PersonRole = Schema.Literals(personRoles).annotate({ expected: personRoles.join(" or ") });
 export const Days = between(1, daysMax);

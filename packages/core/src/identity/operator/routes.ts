@@ -5,7 +5,7 @@ import { consistency, writeHeaders, Written } from "../../kernel/route-shapes.ts
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RevokeOperator } from "./commands.ts";
 import { certificateFields, Days, PersonRole, RevocationReason } from "./events.ts";
-import { allOperators } from "./view.ts";
+import { allOperators } from "../../cluster/cluster/access.ts";
 
 export const OperatorAnswer = Schema.Struct({
   name: Schema.String,

@@ -2,7 +2,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { OperatorEvent } from "./events.ts";
-import type { PersonRole } from "./person.ts";
+import type { PersonRole } from "../../kernel/person.ts";
 
 export interface OperatorRow {
   readonly role: PersonRole;

@@ -5,7 +5,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { ClusterRecovered } from "../../cluster/cluster/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { operatorOf } from "../operator/view.ts";
+import { operatorOf } from "../../cluster/cluster/access.ts";
 import { SecretRemoved, SecretSet } from "../../workloads/secret/events.ts";
 import { clusterId, memberOf, operator, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import {

@@ -3,7 +3,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { disruptionOf } from "../../cluster/disruption/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { allMembers, hasJoined } from "../../cluster/member/state.ts";
-import { allOperators } from "../operator/view.ts";
+import { allOperators } from "../../cluster/cluster/access.ts";
 import { countSealedBy } from "../../workloads/secret/state.ts";
 import { hasReceipt, holderId, rotationReceipts, type HolderKind, type RotationRow } from "./state.ts";
 import { isRunning } from "./transitions.ts";

@@ -1,7 +1,7 @@
 /** The newest rotation of the cluster secret, and each holder's receipt. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import { recoveredAt } from "../operator/view.ts";
+import { recoveredAt } from "../../cluster/cluster/access.ts";
 import type { Ca, RotationEvent, RotationReceiptRecorded } from "./events.ts";
 import { duties, isRunning, rotationTransitions, type Phase } from "./transitions.ts";
 

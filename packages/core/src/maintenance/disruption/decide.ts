@@ -15,10 +15,10 @@ import type { Controller } from "../../kernel/controller.ts";
 import type { World } from "../../kernel/world.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { members } from "../../cluster/member/state.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
 import { powers } from "../../fencing/power/state.ts";
 import { nodeReboots } from "../reboot/state.ts";
 import { rotations, runningRotation } from "../../identity/rotation/state.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 
 export const disruptionRules = [
   BeginDisruption.decidedBy((world, { type: _type, id: _id, forMs, ...asked }, context) => {

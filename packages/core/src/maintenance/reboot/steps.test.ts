@@ -5,7 +5,7 @@ import { AgentEvacuated } from "../../cluster/agent/events.ts";
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
 import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
 import { registry } from "../../registry.ts";
-import { workThatGoesOn } from "../../monitoring/restore-report/goes-on.ts";
+import { workThatGoesOn } from "../restore/goes-on.ts";
 import { disruptionController } from "../disruption/decide.ts";
 import type { Command } from "../../kernel/command.ts";
 import { PlacementForgotten, PlacementReported } from "../../workloads/placement/events.ts";

@@ -4,8 +4,8 @@ import { declarationEvents } from "../objects/events.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
 import { PoolRemoved, PoolSet, type Pool } from "../../workloads/pool/events.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { ApplyFleet } from "./commands.ts";
 import { planFleet, type Change } from "./plan.ts";
 

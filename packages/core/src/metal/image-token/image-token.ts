@@ -4,7 +4,7 @@ import { BeginGeneration } from "../../cluster/generation/commands.ts";
 import { currentGeneration, generationId } from "../../cluster/generation/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { defineNoun } from "../../kernel/noun.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { CreateImageToken, RevokeImageToken } from "./commands.ts";
 import { ImageTokenCreated, imageTokenEvents, ImageTokenRevoked } from "./events.ts";
 import { imageTokenRoutes } from "./routes.ts";

@@ -1,7 +1,7 @@
 /** A token that lets the generic image enroll machines. Its row stays, because its image reinstalls known machines after it has expired. */
 import type { EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import { recoveredAt } from "../../identity/operator/view.ts";
+import { recoveredAt } from "../../cluster/cluster/access.ts";
 import { lastRotation } from "../../identity/rotation/state.ts";
 import type { ImageTokenEvent } from "./events.ts";
 

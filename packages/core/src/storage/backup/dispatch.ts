@@ -9,8 +9,8 @@ import type { World } from "../../kernel/world.ts";
 import { rulesOf } from "../../workloads/pool/state.ts";
 import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
 import { accountOf } from "../../workloads/scheduler/ledger.ts";
-import { answers, specOfVolume, workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
-import { isolationNeeds } from "../../workloads/workload/isolation.ts";
+import { answers, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import { parentOf, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
@@ -18,6 +18,7 @@ import { volumes } from "../volume/state.ts";
 import { backendOf } from "../../workloads/spec/backup.ts";
 import { needsOf } from "../../workloads/spec/needs.ts";
 import { isOnNodeDisk, isShared, storageOf } from "../../workloads/spec/storage.ts";
+import { specOfVolume } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
 

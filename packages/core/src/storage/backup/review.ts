@@ -5,7 +5,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { candidateOf } from "../../workloads/scheduler/eligibility.ts";
-import { answers, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { answers, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import * as jobEvents from "../job/events.ts";
 import type { JobTask } from "../job/shapes.ts";

@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { consistency, Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import { workloadOfVolume } from "../../workloads/scheduler/replicas.ts";
+import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
 import { CancelVolumeJob, RequestVolumeJob } from "../job/commands.ts";
 import { JobTask } from "../job/shapes.ts";

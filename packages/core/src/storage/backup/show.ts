@@ -1,6 +1,6 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { answers } from "../../workloads/scheduler/replicas.ts";
+import { answers } from "../../workloads/scheduler/volume-failover.ts";
 import { isOpen, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { dispatchOf } from "./dispatch.ts";

@@ -1,10 +1,10 @@
 /** What the rows say of a job's volume: its declaration, its policy and its snapshots. */
 import type { World } from "../../kernel/world.ts";
-import { entryOfVolume, specOfVolume } from "../../workloads/scheduler/replicas.ts";
 import type { JobTask, Snapshot } from "../job/shapes.ts";
 import { volumes } from "../volume/state.ts";
 import { defaultBackupPolicy, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
+import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
 
 export const declarationOf = entryOfVolume;

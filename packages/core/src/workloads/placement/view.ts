@@ -1,6 +1,6 @@
 import { agents } from "../../cluster/agent/state.ts";
 import type { NounView } from "../../kernel/view.ts";
-import { isolationNeeds } from "../workload/isolation.ts";
+import { isolationNeeds } from "./isolation.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 import type { PlacementView } from "./assignment.ts";
 import { ReportPlacement } from "./commands.ts";

@@ -18,7 +18,7 @@ import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
 import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
 import { accountOf, charged, quotaExcess } from "./ledger.ts";
 import { ownerOf } from "./owned.ts";
-import { rivalOf } from "./rival.ts";
+import { rivalOf } from "./volume-rival.ts";
 import { advanceRun } from "./runs.ts";
 import { vacancyOf, type Obstacle, type Vacancy } from "./vacancy.ts";
 

@@ -94,7 +94,7 @@ const summary = {
 export const WorkloadSummary = named("WorkloadSummary", Schema.Struct(summary));
 export type WorkloadSummary = typeof WorkloadSummary.Type;
 
-const volume = { id: Text, node: Text, driver: Text, sizeBytes: Count, deleting: Schema.Boolean };
+export const volumeFields = { id: Text, node: Text, driver: Text, sizeBytes: Count, deleting: Schema.Boolean };
 
 export const WorkloadShown = named(
   "Workload",
@@ -106,42 +106,10 @@ export const WorkloadShown = named(
     instances: Schema.Array(InstanceShown),
     /** Other placements that have ended, newest first. Their nodes still have their logs. */
     earlier: Schema.Array(InstanceShown),
-    volumes: Schema.Array(Schema.Struct(volume)),
+    volumes: Schema.Array(Schema.Struct(volumeFields)),
   }),
 );
 export type WorkloadShown = typeof WorkloadShown.Type;
 
 export const Usage = named("Usage", Schema.Struct({ cpuMillis: Count, memoryBytes: Count, diskBytes: Count, instances: Count }));
 export type Usage = typeof Usage.Type;
-
-const ReplicationShown = Schema.Struct({
-  everyMs: Schema.NullOr(Count),
-  maxLossMs: Schema.NullOr(Count),
-  node: TextOrNull,
-  /** These three are null until the replica has a copy. */
-  asOf: Schema.NullOr(Count),
-  bytes: Schema.NullOr(Count),
-  lossMs: Schema.NullOr(Count),
-  fault: TextOrNull,
-  promotable: Schema.Boolean,
-  promoting: Schema.Boolean,
-});
-
-export const VolumeShown = named(
-  "Volume",
-  Schema.Struct({
-    ...volume,
-    tenant: TextOrNull,
-    inUse: Schema.Boolean,
-    replication: Schema.NullOr(ReplicationShown),
-    promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
-    leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
-    location: Schema.optionalKey(Text),
-    /** A node that may have newer data than `node`, after a recovery. */
-    rival: Schema.optionalKey(Text),
-    /** Its writer, and the placements that read it. */
-    workload: Schema.optionalKey(Text),
-    readers: Schema.optionalKey(Schema.Array(Text)),
-  }),
-);
-export type VolumeShown = typeof VolumeShown.Type;

@@ -2,7 +2,7 @@
 import { auctionId } from "../auction/events.ts";
 import { Tallies, tallyText } from "../auction/reasons.ts";
 import { auctions } from "../auction/state.ts";
-import { progressOf } from "../../fencing/fence/progress.ts";
+import { progressOf } from "../placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
 import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/cut-off.ts";
 import type { StopReason } from "../placement/events.ts";

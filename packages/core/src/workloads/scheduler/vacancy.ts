@@ -1,7 +1,7 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
 import { agents } from "../../cluster/agent/state.ts";
 import type { Reason } from "../auction/reasons.ts";
-import { unprovenText } from "../../fencing/fence/progress.ts";
+import { unprovenText } from "../placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
@@ -13,8 +13,8 @@ import type { Constraints, WorkloadSpec } from "../spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
 import { homeOf, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
-import { answers, replicaAdvice } from "./replicas.ts";
-import { choiceCommand, rivalOf, rivalText } from "./rival.ts";
+import { answers, replicaAdvice } from "./volume-failover.ts";
+import { choiceCommand, rivalOf, rivalText } from "./volume-rival.ts";
 import { claimObstacle } from "./volume-claims.ts";
 
 export interface Vacancy {

@@ -4,6 +4,7 @@ import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloads } from "../workload/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Workload } from "./instances.ts";
 
 /** Their ids begin with the workload's name. */
@@ -32,3 +33,6 @@ export const ownEvents = (
     const { by: _by, ...anonymous } = event;
     return event.type === "PlacementStopOrdered" ? anonymous : event;
   });
+
+export const noWorkload = (name: string): Rejection =>
+  reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");

@@ -3,7 +3,7 @@ import { reject, type CommandType, type DecideContext, type Rejection } from "..
 import type { Controller } from "../../kernel/controller.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { announce } from "./announce.ts";
 import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";

@@ -1,6 +1,6 @@
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../secret-store/state.ts";
-import { isolationNeeds } from "../workload/isolation.ts";
+import { isolationNeeds } from "../placement/isolation.ts";
 import { needsOf } from "../spec/needs.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";

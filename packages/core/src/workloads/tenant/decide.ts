@@ -6,7 +6,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { providerOf } from "../../identity/login/provider.ts";
 import { OperatorRevoked } from "../../identity/operator/events.ts";
-import { peopleOf } from "../../identity/operator/view.ts";
+import { peopleOf } from "../../cluster/cluster/access.ts";
 import { SecretForgotten } from "../secret/events.ts";
 import { secrets } from "../secret/state.ts";
 import { workloads } from "../workload/state.ts";

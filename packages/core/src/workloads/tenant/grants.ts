@@ -4,15 +4,15 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { isPortOfOthers } from "../../delivery/routing/ports.ts";
-import { anyHost, isHttp, type Route } from "../../delivery/routing/spec.ts";
-import { routings } from "../../delivery/routing/state.ts";
+import { isPortOfOthers } from "./ports.ts";
+import { routings, type RoutingRow } from "../../delivery/routing/state.ts";
 import { portKey } from "../spec/needs.ts";
 import type { Template } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";
 import { portRangeText, type Policy, type Tenant } from "./events.ts";
 import { tenants } from "./state.ts";
 
+type Route = RoutingRow["routing"]["routes"][number];
 type Grants = Pick<Policy, "hosts" | "ports" | "stay">;
 
 interface Claim {
@@ -114,9 +114,9 @@ const portClaim = (text: string, port: number): Claim => ({
 
 /** No tenant gets a route without a host, and routing says so itself. */
 function claimsOfRoute(route: Route): readonly Claim[] {
-  if (!isHttp(route)) return [portClaim(`the route's port ${route.port}`, route.port)];
+  if (!("host" in route)) return [portClaim(`the route's port ${route.port}`, route.port)];
   const isGranted = ({ hosts = [] }: Grants): boolean => hosts.some((grant) => covers(grant, route.host));
-  return route.host === anyHost ? [] : [{ text: `the host ${route.host}`, flag: "--hosts", isGranted }];
+  return route.host === "*" ? [] : [{ text: `the host ${route.host}`, flag: "--hosts", isGranted }];
 }
 
 /** An instance that runs on without a lease changes how its whole node is fenced. */

@@ -4,12 +4,14 @@ import { tenantRules } from "./decide.ts";
 import { Tenant, tenantEvents, TenantSet } from "./events.ts";
 import { grantsLevel, hasGrants } from "./grants.ts";
 import { evolveTenant, tenants } from "./state.ts";
+import { tenantRoutes } from "./routes.ts";
 
 export const tenant = defineNoun({
   ...tenants,
   events: tenantEvents,
   commands: tenantRules,
   evolve: evolveTenant,
+  routes: [tenantRoutes],
   backup: {
     ...declaredBackup(
       "tenants",

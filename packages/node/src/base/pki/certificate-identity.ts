@@ -5,7 +5,7 @@
 import type { X509Certificate } from "node:crypto";
 import { roles, type Role } from "@aether/core/internal/kernel/event";
 import { qualifiedPersonName } from "@aether/core/internal/kernel/grammar";
-import { isPersonRole, loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { isPersonRole, loginIdOf } from "@aether/core/internal/kernel/person";
 
 /** A believed identity. `fingerprint` is the certificate's SHA-256, 64 hex digits in lower case. */
 export interface PeerIdentity {

@@ -3,9 +3,9 @@ import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { loginRefusal } from "@aether/core/internal/identity/login/view";
-import { isPersonRole, loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { isPersonRole, loginIdOf } from "@aether/core/internal/kernel/person";
 import type { OperatorRow } from "@aether/core/internal/identity/operator/state";
-import { accessRefusal, allOperators } from "@aether/core/internal/identity/operator/view";
+import { accessRefusal, allOperators } from "@aether/core/internal/cluster/cluster/access";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerIdentity } from "./certificate-identity.ts";
 

@@ -7,7 +7,7 @@ import type { WantedThing } from "@aether/core/internal/cluster/backup-format/th
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { workThatGoesOn } from "@aether/core/internal/monitoring/restore-report/goes-on";
+import { workThatGoesOn } from "@aether/core/internal/maintenance/restore/goes-on";
 import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
 import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/internal/workloads/workload/restore-impact";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";

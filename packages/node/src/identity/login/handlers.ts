@@ -2,7 +2,7 @@
 import { reject } from "@aether/core/internal/kernel/command";
 import { EndLogins } from "@aether/core/internal/identity/login/commands";
 import { loginRoutes, oidcRoutes } from "@aether/core/internal/identity/login/routes";
-import { loginIdOf } from "@aether/core/internal/identity/operator/person";
+import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { identityOf } from "../../base/pki/guard.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";

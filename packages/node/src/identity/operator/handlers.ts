@@ -1,6 +1,6 @@
 /** Handlers of the routes that issue certificates to people. No certificate leaves before its entry is committed. */
 import { AddOperator, RecordCertificate } from "@aether/core/internal/identity/operator/commands";
-import { loginIdOf, personDays, type PersonRole } from "@aether/core/internal/identity/operator/person";
+import { loginIdOf, personDays, type PersonRole } from "@aether/core/internal/kernel/person";
 import { createPublicKey, X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { operatorRoutes, type AddOperatorRequest, type CertificateAnswer } from "@aether/core/internal/identity/operator/routes";

@@ -1,7 +1,7 @@
 /** Handlers of the dashboard's routes on the API's port. */
 import type { TLSSocket } from "node:tls";
 import { dashboardRoutes } from "@aether/core/internal/identity/dashboard-login/routes";
-import type { PersonRole } from "@aether/core/internal/identity/operator/person";
+import type { PersonRole } from "@aether/core/internal/kernel/person";
 import { identityOf } from "../../base/pki/guard.ts";
 import { handle, handleSocket, type Handler } from "../../cluster/server/handler.ts";
 import type { DashboardService } from "./service.ts";

@@ -12,7 +12,7 @@ import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/das
 import { dashboards, isValid, type DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
-import type { PersonRole } from "@aether/core/internal/identity/operator/person";
+import type { PersonRole } from "@aether/core/internal/kernel/person";
 import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { StrangerLimits } from "../../identity/login/limits.ts";
 

@@ -7,7 +7,6 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { specOfVolume } from "@aether/core/internal/workloads/scheduler/replicas";
 import { dispatchOf, requestOf } from "@aether/core/internal/storage/backup/dispatch";
 import { reviewVolume } from "@aether/core/internal/storage/backup/review";
 import { catalogs } from "@aether/core/internal/storage/backup/state";
@@ -15,6 +14,7 @@ import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/internal/storage
 import { parentOf, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { specOfVolume } from "@aether/core/internal/storage/volume/replicas";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import { Candidates } from "../../workloads/scheduler/candidates.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";

@@ -4,7 +4,7 @@ import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { accountOf } from "@aether/core/internal/workloads/scheduler/ledger";
-import { showVolume } from "@aether/core/internal/workloads/scheduler/show-volume";
+import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { volumeBackup } from "@aether/core/internal/storage/volume/restore";
 import { volumes } from "@aether/core/internal/storage/volume/state";

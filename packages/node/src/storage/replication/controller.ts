@@ -7,21 +7,14 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import {
-  answers,
-  lossOf,
-  replicationOf,
-  reviewReplica,
-  specOfVolume,
-  userOfVolume,
-  workloadOfVolume,
-} from "@aether/core/internal/workloads/scheduler/replicas";
-import { rivalOf } from "@aether/core/internal/workloads/scheduler/rival";
+import { answers, lossOf, userOfVolume, workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { rivalOf } from "@aether/core/internal/workloads/scheduler/volume-rival";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/storage/volume/commands";
 import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Replication } from "@aether/core/internal/workloads/spec/spec";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { replicationOf, reviewReplica, specOfVolume } from "@aether/core/internal/storage/volume/replicas";
 import { reasonOf } from "../../agent/workloads/tasks/record.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import { Candidates } from "../../workloads/scheduler/candidates.ts";

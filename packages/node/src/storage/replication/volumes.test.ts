@@ -5,7 +5,7 @@ import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluste
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { accountOf } from "@aether/core/internal/workloads/scheduler/ledger";
-import { showVolume } from "@aether/core/internal/workloads/scheduler/show-volume";
+import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";

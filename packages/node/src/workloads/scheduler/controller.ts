@@ -14,7 +14,7 @@ import { isActive, placements, workloadOf } from "@aether/core/internal/workload
 import { pools } from "@aether/core/internal/workloads/pool/state";
 import { hasOnlyDaemons } from "@aether/core/internal/workloads/scheduler/instances";
 import { planOf } from "@aether/core/internal/workloads/scheduler/plan";
-import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/replicas";
+import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";

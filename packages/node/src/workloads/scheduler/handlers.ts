@@ -3,7 +3,7 @@ import { logRoutes } from "@aether/core/internal/api/log-routes";
 import { auctionId } from "@aether/core/internal/workloads/auction/events";
 import { reject } from "@aether/core/internal/kernel/command";
 import { rebalanceRoutes } from "@aether/core/internal/workloads/rebalance/routes";
-import { workloadRoutes } from "@aether/core/internal/workloads/scheduler/routes";
+import { workloadRoutes } from "@aether/core/internal/workloads/workload/routes";
 import { countStates } from "@aether/core/internal/workloads/scheduler/show";
 import { readTurns } from "@aether/store/internal/turns";
 import { planRebalance } from "./rebalance.ts";

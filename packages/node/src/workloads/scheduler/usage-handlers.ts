@@ -1,7 +1,7 @@
 /** What instances use, asked of their agents. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { workloadRoutes } from "@aether/core/internal/workloads/scheduler/routes";
+import { workloadRoutes } from "@aether/core/internal/workloads/workload/routes";
 import { instancesToMeasure, MeasuredUsage } from "@aether/core/internal/workloads/scheduler/usage";
 import { usageTopic } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { readPoint } from "../../cluster/gateway/operations.ts";

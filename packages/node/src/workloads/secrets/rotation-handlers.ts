@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { operatorOf } from "@aether/core/internal/identity/operator/view";
+import { operatorOf } from "@aether/core/internal/cluster/cluster/access";
 import { StartRotation } from "@aether/core/internal/identity/rotation/commands";
 import { rotationRoutes, type MovedAnswer } from "@aether/core/internal/identity/rotation/routes";
 import { rotationId, runningRotation } from "@aether/core/internal/identity/rotation/state";

@@ -1,11 +1,10 @@
 /** What service policies make of a workload's spec when it is declared or deployed. */
 import { labelsMax } from "../../kernel/labels.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import type { World } from "../../kernel/world.ts";
-import { hasLabels } from "../../workloads/pool/state.ts";
-import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import type { ServicePolicy } from "./runtime.ts";
-import { servicePolicies } from "./state.ts";
+import type { World, RowOf } from "../../kernel/world.ts";
+import { hasLabels } from "../pool/state.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { servicePolicies } from "../../metal/objects/state.ts";
 
 /** The spec with the constraints of every policy that holds for it, or a refusal if no node could meet them all. */
 export function underPolicies(world: World, given: WorkloadSpec): WorkloadSpec | Rejection {
@@ -24,7 +23,7 @@ export function underPolicies(world: World, given: WorkloadSpec): WorkloadSpec |
   return spec;
 }
 
-function under(policy: ServicePolicy, spec: WorkloadSpec): WorkloadSpec | string {
+function under(policy: RowOf<typeof servicePolicies>, spec: WorkloadSpec): WorkloadSpec | string {
   const own = spec.constraints;
   const classes =
     own.classes.length === 0

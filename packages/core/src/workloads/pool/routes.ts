@@ -1,4 +1,4 @@
-/** The routes of pools. They stand here because they read the ledger. */
+/** The routes of pools. */
 import * as Schema from "effect/Schema";
 import { defaultProfile, Labels } from "../../kernel/labels.ts";
 import { agents } from "../../cluster/agent/state.ts";
@@ -7,12 +7,12 @@ import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, placements } from "../placement/state.ts";
-import { RemovePool, SetPool } from "../pool/commands.ts";
-import { Pool } from "../pool/events.ts";
-import { poolAmong, pools, rulesOf, selectingPools } from "../pool/state.ts";
+import { RemovePool, SetPool } from "./commands.ts";
+import { Pool } from "./events.ts";
+import { poolAmong, pools, rulesOf, selectingPools } from "./state.ts";
 import { workloads } from "../workload/state.ts";
-import { usageOf } from "./ledger.ts";
-import { Usage } from "./shapes.ts";
+import { usageOf } from "../scheduler/ledger.ts";
+import { Usage } from "../scheduler/shapes.ts";
 
 const Text = Schema.String;
 

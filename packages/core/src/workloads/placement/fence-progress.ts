@@ -1,13 +1,25 @@
-/** What a fence waits for, and what an operator can do about it. */
+/** What a fence waits for, and what an operator can do about it. It stands below `fencing`, because waiting instances give it as their reason. */
+import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
-import { levelsOf } from "../levels/state.ts";
+import { levelsOf } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
-import { poolOf } from "../../workloads/pool/state.ts";
-import type { Hold } from "./events.ts";
-import { contactOf, incarnationOf } from "./review.ts";
-import type { Progress } from "./shapes.ts";
-import { fences, type FenceRow } from "./state.ts";
+import { poolOf } from "../pool/state.ts";
+import type { Hold } from "../../fencing/fence/events.ts";
+import { fences, type FenceRow } from "../../fencing/fence/state.ts";
+import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
+
+export const Progress = Schema.Struct({
+  waitsFor: Schema.NullOr(
+    Schema.Literals(["delay", "guard", "power", "second-reading", "lease", "retry", "statement", "return"]),
+  ),
+  /** The same in words. It holds no evidence, because tenants read it too. */
+  status: Schema.String,
+  needsPerson: Schema.Boolean,
+  /** What an operator can type to go on, and when that is right. */
+  next: Schema.NullOr(Schema.Struct({ when: Schema.String, command: Schema.String })),
+});
+export type Progress = typeof Progress.Type;
 
 export function progressOf(world: World, node: string): Progress {
   const row = world.get(fences, node)?.row;

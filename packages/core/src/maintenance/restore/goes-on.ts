@@ -3,7 +3,7 @@ import { fences } from "../../fencing/fence/state.ts";
 import { pendingStates } from "../../fencing/fence/transitions.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { machines } from "../../metal/machine/state.ts";
-import { reboots } from "../../maintenance/reboot/state.ts";
+import { reboots } from "../reboot/state.ts";
 import { rotations } from "../../identity/rotation/state.ts";
 import { isRunning } from "../../identity/rotation/transitions.ts";
 import { upgrades } from "../../cluster/upgrade/state.ts";

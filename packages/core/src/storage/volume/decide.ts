@@ -1,7 +1,7 @@
-/** The commands of volumes. They stand here because they read placements. */
-import { isBidAnswer } from "../bid/answer.ts";
-import { noReservation, plus } from "../bid/protocol.ts";
-import { scoreOf } from "../bid/score.ts";
+/** The rules of volumes. */
+import { isBidAnswer } from "../../workloads/bid/answer.ts";
+import { noReservation, plus } from "../../workloads/bid/protocol.ts";
+import { scoreOf } from "../../workloads/bid/score.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -10,28 +10,20 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { PlacementStopOrdered } from "../placement/events.ts";
-import { rulesOf } from "../pool/state.ts";
+import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
+import { rulesOf } from "../../workloads/pool/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
-import * as commands from "../../storage/volume/commands.ts";
-import * as events from "../../storage/volume/events.ts";
-import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
-import { isOnNodeDisk } from "../spec/storage.ts";
-import type { WorkloadSpec } from "../spec/spec.ts";
-import { candidateOf, ineligibility } from "./eligibility.ts";
-import { accountOf, quotaExcess } from "./ledger.ts";
-import {
-  answers,
-  lossOf,
-  promotionOrder,
-  promotionRefusal,
-  replicationOf,
-  reviewReplica,
-  specOfVolume,
-  userOfVolume,
-} from "./replicas.ts";
-import { rivalOf } from "./rival.ts";
-import { readerRefusal } from "./volume-claims.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { viewersOf, volumes, type Volume } from "./state.ts";
+import { isOnNodeDisk } from "../../workloads/spec/storage.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
+import { answers, lossOf, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { rivalOf } from "../../workloads/scheduler/volume-rival.ts";
+import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
+import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
 
 const nothing: Decision = { events: [] };
 

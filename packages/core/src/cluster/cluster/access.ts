@@ -1,9 +1,12 @@
-/** Who has access. A recovered cluster has another id and refuses all earlier certificates, so rows from before a recovery do not count. */
-import { theCluster } from "../../cluster/cluster/state.ts";
-import { reject, type Rejection } from "../../kernel/command.ts";
+/**
+ * Who has access. It stands below `identity`, because the rules of every domain ask it. A recovered cluster has another id and refuses all
+ * earlier certificates, so rows from before a recovery do not count.
+ */
+import { theCluster } from "./state.ts";
+import { reject, type Rejection, type DecideContext } from "../../kernel/command.ts";
 import type { Stored, World } from "../../kernel/world.ts";
-import { addLine } from "./person.ts";
-import { operators, type OperatorRow } from "./state.ts";
+import { addLine } from "../../kernel/person.ts";
+import { operators, type OperatorRow } from "../../identity/operator/state.ts";
 
 /** The last index before the newest recovery. */
 export const recoveredAt = (world: World): number =>
@@ -36,3 +39,9 @@ export function accessRefusal(name: string, issue: number, row: OperatorRow | un
 /** The names of a tenant's people that are not revoked. */
 export const peopleOf = (world: World, tenant: string): readonly string[] =>
   world.by(operators, "tenant", tenant).flatMap(({ id }) => (operatorOf(world, id)?.revoked === null ? id : []));
+
+/** Members refuse a person once they have applied the revocation; the leader decides ahead of that. */
+export function actorRefusal(world: World, { actor, at }: DecideContext): Rejection | null {
+  const row = operatorOf(world, actor.name);
+  return row === undefined || row.revoked === null ? null : accessRefusal(actor.name, row.issue, row, at);
+}

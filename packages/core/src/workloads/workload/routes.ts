@@ -1,25 +1,20 @@
-/** The routes of workloads, placements and volumes. */
+/** The routes of workloads and placements. */
 import * as Schema from "effect/Schema";
 import type { Command } from "../../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { sees } from "../../kernel/tenancy.ts";
 import { MovePlacement } from "../placement/commands.ts";
 import { placements } from "../placement/state.ts";
-import { ChooseVolumeNode, DeleteVolume, PromoteVolume } from "../../storage/volume/commands.ts";
-import { volumes } from "../../storage/volume/state.ts";
 import { Resources, WorkloadSpec } from "../spec/spec.ts";
-import * as commands from "../workload/commands.ts";
-import { workloads } from "../workload/state.ts";
-import { isRemoved } from "../workload/transitions.ts";
-import { accountOf } from "./ledger.ts";
-import { serviceHint } from "./owned.ts";
-import { InstanceShown, VolumeShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
-import { showVolume } from "./show-volume.ts";
-import { showInstance, showWorkload, summaryOf } from "./show.ts";
-import { InstanceUsageShown } from "./usage.ts";
-import { visibleWorkload } from "./visibility.ts";
-import { noWorkload } from "./workload-rules.ts";
+import * as commands from "./commands.ts";
+import { workloads } from "./state.ts";
+import { isRemoved } from "./transitions.ts";
+import { accountOf } from "../scheduler/ledger.ts";
+import { serviceHint } from "../scheduler/owned.ts";
+import { InstanceShown, WorkloadShown, WorkloadSummary } from "../scheduler/shapes.ts";
+import { showInstance, showWorkload, summaryOf } from "../scheduler/show.ts";
+import { InstanceUsageShown } from "../scheduler/usage.ts";
+import { visibleWorkload, noWorkload } from "../scheduler/visibility.ts";
 
 export const WorkloadsAnswer = named(
   "Workloads",
@@ -143,49 +138,5 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     summary: "Auction an instance among the other nodes",
     params: { id: Schema.String },
     command: (_world, request) => MovePlacement.unparsed(request.params.id, {}),
-  }),
-  volumes: route({
-    method: "GET",
-    path: "/v1/volumes",
-    roles: readers,
-    tenants: "own",
-    summary: "The volumes",
-    query: listQuery,
-    success: named("Volumes", Schema.Struct({ index: Count, volumes: Schema.Array(VolumeShown), ...nextPage })),
-    list: {
-      name: "volumes",
-      tables: [volumes],
-      show: (rows, id, { caller, now }, world): VolumeShown | undefined => {
-        const volume = rows.get(volumes, id);
-        return volume !== undefined && sees(caller, volume.row.tenant) ? showVolume(world, volume, now) : undefined;
-      },
-    },
-  }),
-  promoteVolume: route({
-    ...write,
-    path: "/v1/volumes/{id}/promote",
-    tenants: "own",
-    summary: "Make a volume's replica its primary",
-    description: "Refused unless the primary is fenced, and at most `maxLossMs` of writes are lost.",
-    params: { id: Schema.String },
-    payload: Schema.Struct({ maxLossMs: Count }),
-    command: (_world, request) => PromoteVolume.unparsed(request.params.id, request.payload),
-  }),
-  chooseVolumeNode: route({
-    ...write,
-    path: "/v1/volumes/{id}/choose",
-    summary: "Say which node has a volume's data, where a recovery has left two",
-    params: { id: Schema.String },
-    payload: Schema.Struct({ node: Schema.String }),
-    command: (_world, request) => ChooseVolumeNode.unparsed(request.params.id, request.payload),
-  }),
-  deleteVolume: route({
-    ...write,
-    method: "DELETE",
-    path: "/v1/volumes/{id}",
-    tenants: "own",
-    summary: "Delete a volume and its data",
-    params: { id: Schema.String },
-    command: (_world, request) => DeleteVolume.unparsed(request.params.id, {}),
   }),
 });

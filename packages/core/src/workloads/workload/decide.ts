@@ -1,44 +1,41 @@
-/** The rules of workloads. They stand here because they read placements, which build on workloads. */
+/** The rules of workloads. */
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { underPolicies } from "../../metal/objects/policies.ts";
+import { underPolicies } from "./policies.ts";
 import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { actorRefusal } from "../../identity/operator/decide.ts";
 import { PlacementRetired } from "../placement/events.ts";
 import { reactionRefusal } from "../secret/announce.ts";
 import { templateGrantRefusal } from "../tenant/grants.ts";
 import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
-import { backupPolicyRefusal } from "../../storage/job/policy-refusal.ts";
+import { backupPolicyRefusal } from "../tenant/backup-policy.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { level6Keys } from "../spec/level6.ts";
 import { hasNameSettings } from "../spec/needs.ts";
 import { specFaults } from "../spec/rules.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
-import * as commands from "../workload/commands.ts";
-import * as events from "../workload/events.ts";
-import { eventsTo, obstacle } from "../workload/restore.ts";
-import { workloads } from "../workload/state.ts";
-import { allows, isRemoved, type Step } from "../workload/transitions.ts";
-import { instancesOf, type Workload } from "./instances.ts";
-import { claimRefusal, ownerRefusal } from "./owned.ts";
-import { planOf } from "./plan.ts";
-import { visibleWorkload } from "./visibility.ts";
-import { readerRefusal, volumesRefusal } from "./volume-claims.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { eventsTo, obstacle } from "./restore.ts";
+import { workloads } from "./state.ts";
+import { allows, isRemoved, type Step } from "./transitions.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { instancesOf, type Workload } from "../scheduler/instances.ts";
+import { claimRefusal, ownerRefusal } from "../scheduler/owned.ts";
+import { planOf } from "../scheduler/plan.ts";
+import { visibleWorkload, noWorkload } from "../scheduler/visibility.ts";
+import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 
 const nothing: Decision = { events: [] };
 const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
 const stepsMax = 1_000;
-
-export const noWorkload = (name: string): Rejection =>
-  reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");
 
 export const workloadRules = [
   commands.DeclareWorkload.decidedBy((world, { id, spec: given }, context) => {

@@ -1,9 +1,10 @@
 import type { World } from "../../kernel/world.ts";
-import { writerOf, type Volume } from "../../storage/volume/state.ts";
-import { lossOf, promotionRefusal, replicationOf, userOfVolume } from "./replicas.ts";
-import { rivalOf } from "./rival.ts";
+import { writerOf, type Volume } from "./state.ts";
+import { lossOf, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { rivalOf } from "../../workloads/scheduler/volume-rival.ts";
+import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
 import type { VolumeShown } from "./shapes.ts";
-import { readersOf } from "./volume-claims.ts";
+import { replicationOf } from "./replicas.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;

@@ -1,19 +1,19 @@
-/** The routes of tenants. They stand here because they read the ledger. */
+/** The routes of tenants. */
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { peopleOf } from "../../identity/operator/view.ts";
-import { RemoveTenant, SetTenant } from "../tenant/commands.ts";
-import { Policy, Tenant } from "../tenant/events.ts";
-import { ungrantedOf } from "../tenant/grants.ts";
-import { defaultPolicy } from "../tenant/policy.ts";
-import { noTenant, tenants } from "../tenant/state.ts";
+import { peopleOf } from "../../cluster/cluster/access.ts";
+import { RemoveTenant, SetTenant } from "./commands.ts";
+import { Policy, Tenant } from "./events.ts";
+import { ungrantedOf } from "./grants.ts";
+import { defaultPolicy } from "./policy.ts";
+import { noTenant, tenants } from "./state.ts";
 import { workloads } from "../workload/state.ts";
-import { usageOf } from "./ledger.ts";
-import { Usage } from "./shapes.ts";
+import { usageOf } from "../scheduler/ledger.ts";
+import { Usage } from "../scheduler/shapes.ts";
 
 const TenantShown = named(
   "Tenant",

@@ -2,7 +2,7 @@
 import { theCluster } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Template } from "../spec/spec.ts";
-import { workloads } from "./state.ts";
+import { workloads } from "../workload/state.ts";
 
 /**
  * Containers and Firecracker have networks of their own, and a `user` is an operator's word that the process is trusted.

@@ -1,15 +1,11 @@
-/** What can be wrong with workloads and volumes. */
-import { agents } from "../../cluster/agent/state.ts";
+/** What can be wrong with workloads. */
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
-import { volumes, type VolumeRow } from "../../storage/volume/state.ts";
-import { wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
-import { presenceOf } from "./eligibility.ts";
-import { isReady } from "./instances.ts";
-import { promotionRefusal } from "./replicas.ts";
-import { choiceCommand, rivalOf, rivalText } from "./rival.ts";
-import { showInstance, summaryOf } from "./show.ts";
+import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
+import { presenceOf } from "../scheduler/eligibility.ts";
+import { isReady } from "../scheduler/instances.ts";
+import { showInstance, summaryOf } from "../scheduler/show.ts";
 
 const wokenBy = {
   placement: (_world: World, id: string) => [workloadOf(id)],
@@ -127,33 +123,3 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     },
   },
 ];
-
-const volumesAt = (world: World, node: string): readonly string[] => [
-  ...world.by(volumes, "node", node).map(({ id }) => id),
-  ...(world.get(agents, node)?.row.report?.state.promotions ?? []).map(({ volume }) => volume),
-];
-
-export const volumeWaits: Condition<VolumeRow> = {
-  name: "volume-waits",
-  about: "a person must decide which node goes on with a volume: its own is off, or a recovery has left two",
-  severity: "critical",
-  forMs: 10_000,
-  wokenBy: { fence: volumesAt, agent: volumesAt },
-  check(row, id, world) {
-    const volume = world.get(volumes, id);
-    const rival = volume && rivalOf(world, volume);
-    if (volume !== undefined && rival !== undefined)
-      return {
-        summary: rivalText(volume, rival),
-        next: { when: "to go on there", command: choiceCommand(id, rival) },
-        needsPerson: true,
-      };
-    if (volume === undefined || row.replica === null || row.promotion !== null || promotionRefusal(world, volume) !== null)
-      return null;
-    return {
-      summary: `volume ${id} waits for ${row.node}; its replica on ${row.replica.node} lacks the newest writes`,
-      next: { when: "to go on without them", command: `aether volume promote ${id}` },
-      needsPerson: true,
-    };
-  },
-};

@@ -5,11 +5,11 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { placements } from "../../workloads/placement/state.ts";
-import { execRefusal } from "../../workloads/tenant/policy.ts";
-import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { workloads } from "../../workloads/workload/state.ts";
-import { VolumeJobRequested } from "./events.ts";
+import { placements } from "../placement/state.ts";
+import { execRefusal } from "./policy.ts";
+import type { WorkloadSpec } from "../spec/spec.ts";
+import { workloads } from "../workload/state.ts";
+import { VolumeJobRequested } from "../../storage/job/events.ts";
 
 /** The agent reaches the repository from the node's own network and unpacks it with its own rights, so no tenant chooses it. */
 export function backupPolicyRefusal(world: World, actor: Identity, id: string, { backup }: WorkloadSpec): Rejection | null {

@@ -1,13 +1,13 @@
 /** Routes and fixed ports are two claims on one port. Whoever waits for a port gets it in its holder's first pause, with its clients. */
 import { agentPortOffset } from "../../cluster/agent-protocol/endpoint.ts";
 import { dashboardPortOf } from "../../identity/dashboard-login/protocol.ts";
-import { entrances } from "../ingress/state.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import type { World } from "../../kernel/world.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
-import { portKey, unprivilegedDnsPort } from "../../workloads/spec/needs.ts";
-import { workloads } from "../../workloads/workload/state.ts";
-import { routings } from "./state.ts";
+import { portKey, unprivilegedDnsPort } from "../spec/needs.ts";
+import { workloads } from "../workload/state.ts";
+import { routings } from "../../delivery/routing/state.ts";
 
 /** The dashboard's is free most of the time, and whoever answers there gets the browsers' tokens. */
 export const isPortOfMembers = (world: World, port: number): boolean =>

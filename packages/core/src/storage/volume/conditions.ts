@@ -1,0 +1,37 @@
+/** What can be wrong with volumes. */
+import { agents } from "../../cluster/agent/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { promotionRefusal } from "../../workloads/scheduler/volume-failover.ts";
+import { choiceCommand, rivalOf, rivalText } from "../../workloads/scheduler/volume-rival.ts";
+import { volumes, type VolumeRow } from "./state.ts";
+
+const volumesAt = (world: World, node: string): readonly string[] => [
+  ...world.by(volumes, "node", node).map(({ id }) => id),
+  ...(world.get(agents, node)?.row.report?.state.promotions ?? []).map(({ volume }) => volume),
+];
+
+export const volumeWaits: Condition<VolumeRow> = {
+  name: "volume-waits",
+  about: "a person must decide which node goes on with a volume: its own is off, or a recovery has left two",
+  severity: "critical",
+  forMs: 10_000,
+  wokenBy: { fence: volumesAt, agent: volumesAt },
+  check(row, id, world) {
+    const volume = world.get(volumes, id);
+    const rival = volume && rivalOf(world, volume);
+    if (volume !== undefined && rival !== undefined)
+      return {
+        summary: rivalText(volume, rival),
+        next: { when: "to go on there", command: choiceCommand(id, rival) },
+        needsPerson: true,
+      };
+    if (volume === undefined || row.replica === null || row.promotion !== null || promotionRefusal(world, volume) !== null)
+      return null;
+    return {
+      summary: `volume ${id} waits for ${row.node}; its replica on ${row.replica.node} lacks the newest writes`,
+      next: { when: "to go on without them", command: `aether volume promote ${id}` },
+      needsPerson: true,
+    };
+  },
+};

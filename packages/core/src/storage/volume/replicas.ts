@@ -1,0 +1,56 @@
+/** When a replica is dropped or promoted without a person (docs/internals/storage/volumes.md). */
+import { agents } from "../../cluster/agent/state.ts";
+import { isProven } from "../../fencing/fence/state.ts";
+import { currentGeneration } from "../../cluster/generation/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { entryFor } from "../../workloads/spec/storage.ts";
+import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
+import { candidateOf, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { isReady } from "../../workloads/scheduler/instances.ts";
+import { workloadOfVolume, lossOf, answers, promotionRefusal, placementsOf } from "../../workloads/scheduler/volume-failover.ts";
+import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
+import { writerOf, type Volume } from "./state.ts";
+
+/** A lost replica is replaced when a copy is overdue by so much. */
+const overdueMs = 600_000;
+
+export const specOfVolume = (world: World, id: string): WorkloadSpec | undefined =>
+  world.get(workloads, workloadOfVolume(world, id))?.row.spec;
+
+/** What its workload's spec says about it. */
+export const entryOfVolume = (world: World, id: string) =>
+  entryFor(workloadOfVolume(world, id), specOfVolume(world, id)?.template.volumes ?? [], id);
+
+export const replicationOf = (world: World, id: string): Replication | undefined => entryOfVolume(world, id)?.replication;
+
+export const promotionOrder = (world: World, { id }: Volume, lossMs: number): DomainEvent =>
+  VolumePromotionOrdered.of(id, { lossMs, generation: currentGeneration(world)?.generation ?? 1 });
+
+/** The step that follows from the rows alone, or null. */
+export function reviewReplica(world: World, volume: Volume, now: number): DomainEvent | null {
+  const { id } = volume;
+  const { node, replica, promotion, wanted } = volume.row;
+  const workload = world.get(workloads, writerOf(volume))?.row;
+  if (replica === null || workload === undefined || wanted === "deleted") return null;
+  const [holder, replication, { constraints }] = [candidateOf(world, replica.node), replicationOf(world, id), workload.spec];
+  const hasLeft = holder?.incarnation !== replica.incarnation;
+  if (promotion !== null)
+    return hasLeft || answers(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
+
+  // Only an instance that serves shows that the primary has the data.
+  if (placementsOf(world, id).some((each) => isReady(world, each)) && answers(world, node)) {
+    if (replication === undefined) return VolumeReplicaDropped.of(id, { unwanted: true });
+    const isOverdue = replica.copy === null || now > replica.copy.asOf + replication.everyMs + overdueMs;
+    const isLost = isOverdue && world.get(agents, replica.node)?.row.contact === "lost";
+    return hasLeft || isLost || mismatch(holder, constraints) !== null ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
+  }
+
+  const lossMs = lossOf(world, volume, now) ?? Infinity;
+  if (hasLeft || !wantsInstances(workload) || lossMs > (replication?.maxLossMs ?? -1)) return null;
+  // After a failed promotion a person decides.
+  if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;
+  const isFenced = isProven(world, node, replica.copy?.source ?? -1);
+  return isFenced && promotionRefusal(world, volume) === null ? promotionOrder(world, volume, lossMs) : null;
+}

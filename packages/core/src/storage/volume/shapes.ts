@@ -1,0 +1,39 @@
+/** A volume as the API shows it. */
+import * as Schema from "effect/Schema";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { volumeFields } from "../../workloads/scheduler/shapes.ts";
+
+const Text = Schema.String;
+const TextOrNull = Schema.NullOr(Text);
+
+const ReplicationShown = Schema.Struct({
+  everyMs: Schema.NullOr(Count),
+  maxLossMs: Schema.NullOr(Count),
+  node: TextOrNull,
+  /** These three are null until the replica has a copy. */
+  asOf: Schema.NullOr(Count),
+  bytes: Schema.NullOr(Count),
+  lossMs: Schema.NullOr(Count),
+  fault: TextOrNull,
+  promotable: Schema.Boolean,
+  promoting: Schema.Boolean,
+});
+
+export const VolumeShown = named(
+  "Volume",
+  Schema.Struct({
+    ...volumeFields,
+    tenant: TextOrNull,
+    inUse: Schema.Boolean,
+    replication: Schema.NullOr(ReplicationShown),
+    promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
+    leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
+    location: Schema.optionalKey(Text),
+    /** A node that may have newer data than `node`, after a recovery. */
+    rival: Schema.optionalKey(Text),
+    /** Its writer, and the placements that read it. */
+    workload: Schema.optionalKey(Text),
+    readers: Schema.optionalKey(Schema.Array(Text)),
+  }),
+);
+export type VolumeShown = typeof VolumeShown.Type;

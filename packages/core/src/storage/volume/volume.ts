@@ -1,0 +1,20 @@
+/** The noun `volume` (docs/internals/storage/volumes.md). */
+import { defineNoun } from "../../kernel/noun.ts";
+import { volumeEvents } from "./events.ts";
+import { volumeBackup } from "./restore.ts";
+import { evolveVolume, volumes } from "./state.ts";
+import { volumeView } from "./view.ts";
+import { volumeWaits } from "./conditions.ts";
+import { volumeRules } from "./decide.ts";
+import { volumeRoutes } from "./routes.ts";
+
+export const volume = defineNoun({
+  ...volumes,
+  events: volumeEvents,
+  commands: volumeRules,
+  evolve: evolveVolume,
+  routes: [volumeRoutes],
+  view: volumeView,
+  backup: volumeBackup,
+  conditions: [volumeWaits],
+});

@@ -1,0 +1,16 @@
+/** The noun `placement` (docs/internals/workloads/workloads.md). */
+import { defineNoun } from "../../kernel/noun.ts";
+import { placementRules } from "./decide.ts";
+import { placementEvents } from "./events.ts";
+import { placementFacts } from "./facts.ts";
+import { evolvePlacement, placements } from "./state.ts";
+import { placementView } from "./view.ts";
+
+export const placement = defineNoun({
+  ...placements,
+  events: placementEvents,
+  commands: placementRules,
+  evolve: evolvePlacement,
+  view: placementView,
+  facts: placementFacts,
+});
