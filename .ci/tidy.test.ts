@@ -19,6 +19,7 @@ const topLevel = new Set([
   "docs",
   ".ci",
   "README.md",
+  "CONTRIBUTING.md",
   "CHANGELOG.md",
   "LICENSE",
   ".gitignore",
