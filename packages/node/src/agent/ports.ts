@@ -102,3 +102,6 @@ export interface AgentPorts {
   /** The agent has stopped for good. */
   readonly onEnd: (ending: Ending) => void;
 }
+
+/** What one domain answers, by topic. */
+export type Topics = readonly (readonly [topic: string, answer: (body: unknown, withinMs: number) => unknown])[];

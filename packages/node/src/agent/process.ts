@@ -2,12 +2,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { bidTopic, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { probeTopic, type Probe } from "@aether/core/internal/delivery/discovery/probe";
-import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
-import { trafficTopic } from "@aether/core/internal/delivery/routing/counters";
-import { cpuTopic } from "@aether/core/internal/delivery/scaling/cpu-topic";
-import { usageTopic } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { bootClock } from "./boot-clock.ts";
@@ -24,7 +18,6 @@ import type { JoinRefusal } from "./link/join.ts";
 import { isSignedBy } from "./link/keys.ts";
 import { answerLog } from "./log-topic.ts";
 import { checkMachine } from "./machine-check.ts";
-import { answerProbe } from "./delivery/dns/probe.ts";
 import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
 import { OwnHost } from "./own-host.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
@@ -35,6 +28,9 @@ import { AgentStreams } from "./workloads/streams/serve.ts";
 import { keepStandby } from "./workloads/streams/standby.ts";
 import { Sampler } from "./monitoring/telemetry/sampler.ts";
 import { emptyView, ownView } from "./link/view.ts";
+import { deliveryTopics } from "./delivery/topics.ts";
+import { monitoringTopics } from "./monitoring/topics.ts";
+import { workloadTopics } from "./workloads/topics.ts";
 import { Warnings } from "./warnings.ts";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
@@ -135,19 +131,11 @@ export class AgentProcess {
       saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
       saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
       telemetry: () => this.#sampler.sample(),
-      topics: new Map<string, (body: unknown, withinMs: number) => unknown>([
+      topics: new Map([
         ["log", (body) => answerLog(readLog, body)],
-        ["stream", (body) => streams.answer(body, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path))],
-        [
-          "alert-command",
-          async (body) => (await import("./monitoring/alert-command.ts")).runAlertCommand(this.#folder.path, body as never),
-        ],
-        [probeTopic, (body) => answerProbe(body as Probe)],
-        [challengeTopic, entrance.answersChallenge],
-        [trafficTopic, (body) => (Array.isArray(body) ? entrance : work.names).traffic(body)],
-        [cpuTopic, (body) => work.cpuOf(body as string[])],
-        [usageTopic, (body) => work.usageOf(body as string[] | null)],
-        [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
+        ...workloadTopics(work, streams, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path)),
+        ...deliveryTopics(work, entrance),
+        ...monitoringTopics(this.#folder.path),
       ]),
       onBroadcast: (frame) => work.names.take(frame),
       onHorizon: (horizon) => work.ports.confirm(horizon),

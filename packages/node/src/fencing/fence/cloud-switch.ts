@@ -6,7 +6,7 @@ import { instances, type InstanceRow } from "@aether/core/internal/cluster/cloud
 import type { World } from "@aether/core/internal/kernel/world";
 import { volumesOn } from "@aether/core/internal/cluster/member/holdings";
 import type { Effect } from "effect/Effect";
-import { ask } from "../../maintenance/provisioning/calls.ts";
+import { ask } from "../../cluster/provider/ask.ts";
 import type { PowerReading, PowerSwitch } from "../devices/power-switch.ts";
 
 export interface CloudSwitchParts {

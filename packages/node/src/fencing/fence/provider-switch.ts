@@ -12,7 +12,7 @@ import { isCloud } from "@aether/core/internal/kernel/grammar";
 import type { World } from "@aether/core/internal/kernel/world";
 import { members } from "@aether/core/internal/cluster/member/state";
 import { lookAtAddress } from "../../cluster/client/look-at-address.ts";
-import type { OpenProvider } from "../../maintenance/provisioning/connect.ts";
+import type { OpenProvider } from "../../cluster/provider/open.ts";
 import type { CaKeys } from "../../workloads/secrets/seal.ts";
 import { MemberSecrets } from "../../workloads/secrets/service.ts";
 import type { PowerSwitch, ResolveSecret } from "../devices/power-switch.ts";
@@ -99,7 +99,7 @@ export class MemberProvider {
 
   async #connect(): Promise<OpenProvider> {
     const { configuration, store } = this.#p;
-    const { openProvider } = await import("../../maintenance/provisioning/connect.ts");
+    const { openProvider } = await import("../../cluster/provider/open.ts");
     const shared = (this.#shared ??= {
       opened: openProvider(theCluster(store.world)?.row.configuration, configuration),
       users: 0,

@@ -14,7 +14,7 @@ import { secretHash } from "../../agent/link/keys.ts";
 import { makeJoins } from "../../cluster/enrolment/joins.ts";
 import { cluster, joinsGiven, type FleetWorld } from "./testing/fleet-world.ts";
 import { hetzner, nodesAt, settle, vendors, worldOf } from "./testing/vendors.ts";
-import { ask } from "./calls.ts";
+import { ask } from "../../cluster/provider/ask.ts";
 import { atOnce } from "./executor.ts";
 
 const scale = (world: FleetWorld, count: number) => world.say({ type: "ScaleAgents", id: cluster.name, count });

@@ -8,7 +8,8 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
 import type { Answer } from "@aether/store/internal/types";
-import { ask, later, nothing, said, conditionOf, type Outcome } from "./calls.ts";
+import { ask } from "../../cluster/provider/ask.ts";
+import { later, nothing, said, conditionOf, type Outcome } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
 
 export interface BalancerParts {

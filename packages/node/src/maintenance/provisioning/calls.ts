@@ -7,8 +7,7 @@ import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/internal/contract/provider";
-import { result, runPromise, type Effect } from "effect/Effect";
-import { isSuccess } from "effect/Result";
+import { ask, type Asked } from "../../cluster/provider/ask.ts";
 import type { Joins } from "../../cluster/enrolment/joins.ts";
 import { EnrolmentFailed, type Enrol } from "../../cluster/enrolment/provisioner.ts";
 
@@ -82,14 +81,6 @@ export const said = (...receipts: readonly Command[]): Outcome => ({ ...nothing,
 export const later = (condition: ConditionText | null): Outcome => ({ ...nothing, again: true, condition });
 const saw = ({ id, state, address }: Instance): Outcome => ({ ...nothing, observation: { instance: id, state, address } });
 const sawNothing = ({ instance }: Known): Outcome => ({ ...nothing, observation: { instance, state: "absent", address: "" } });
-
-export type Asked<A> = { readonly ok: true; readonly value: A } | { readonly ok: false; readonly error: CloudError };
-
-/** The effect's failure as a value. Rejects on what is no CloudError, and when aborted. */
-export async function ask<A>(effect: Effect<A, CloudError>, signal: AbortSignal): Promise<Asked<A>> {
-  const done = await runPromise(result(effect), { signal });
-  return isSuccess(done) ? { ok: true, value: done.success } : { ok: false, error: done.failure };
-}
 
 /** A node that is lost to the leader may live all the same: its certificate has ended, or the line between the two is cut. */
 async function look(p: CallParts, call: Extract<Call, { call: "look" }>, signal: AbortSignal): Promise<Outcome> {

@@ -8,7 +8,8 @@ import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { lookEveryMs, type BalancerParts } from "./balancer.ts";
-import { ask, later, nothing } from "./calls.ts";
+import { ask } from "../../cluster/provider/ask.ts";
+import { later, nothing } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
 
 /** `membersBalancer`: that of `[cloud] load_balancer`. */

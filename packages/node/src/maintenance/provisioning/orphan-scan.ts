@@ -3,7 +3,8 @@ import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { ask, later, nothing, conditionOf } from "./calls.ts";
+import { ask } from "../../cluster/provider/ask.ts";
+import { later, nothing, conditionOf } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
 
 export interface OrphanScanParts {
