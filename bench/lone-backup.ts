@@ -97,7 +97,7 @@ if (values.stream !== undefined) {
   const fd = openSync(values.stream, "w");
   writeSync(fd, "commit refs/heads/main\ncommitter a <a@b> 1700000000 +0000\ndata 1\nx\n");
   for (const noun of registry.nouns)
-    for (const stored of store.world.all(noun.name))
+    for (const stored of store.world.all(noun))
       for (const { path, text } of filesOf(noun, stored))
         writeSync(fd, `M 100644 inline ${path}\ndata ${Buffer.byteLength(text)}\n${text}\n`);
   writeSync(fd, "\n");

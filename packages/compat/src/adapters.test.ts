@@ -57,15 +57,16 @@ import { makeRefusalLedger } from "@aether/node/server/refusals";
 import { upgradesGroup } from "@aether/node/server/upgrade-handlers";
 import { alone } from "@aether/store/internal/events/testing/one-member";
 import type { Answer, Submission } from "@aether/store/types";
+import { tableName } from "@aether/core/internal/kernel/world";
 
 const log = makeLog(String, () => new Date());
 const leader = { state: "leader", term: 1, leader: 1 } as const;
 
 /** Throws when it is given a table. */
 const byName = (world: OwnWorld): OwnWorld => ({
-  get: (noun, id) => world.get(noun.trim(), id),
-  all: (noun) => world.all(noun.trim()),
-  count: (noun) => world.count(noun.trim()),
+  get: (noun, id) => world.get(tableName(noun.trim()), id),
+  all: (noun) => world.all(tableName(noun.trim())),
+  count: (noun) => world.count(tableName(noun.trim())),
 });
 
 function storeOf(world: OwnWorld) {

@@ -10,6 +10,9 @@ const readTable = (path: string): Table => JSON.parse(readFileSync(join(packages
 /** "core/volume/state" is the file core/src/storage/volume/state.ts, and its stub core/.compat/volume/state.ts. */
 const fileIn = (folder: string, module: string): string => join(packages, `${module.replace("/", `/${folder}/`)}.ts`);
 
+/** Lets a program that imports any stub pass names to a `World`. Our tsconfig.json maps the module away, so our code cannot. */
+const plainNames = 'import type {} from "@aether/core/plain-names";\n';
+
 /** Where an export is now, as "MODULE#NAME": by its own line, else its module's adapter or line, else the longest moved prefix. */
 function locate(moves: Table, module: string, name: string): string {
   const own = moves[`${module}#${name}`];
@@ -34,12 +37,20 @@ export function writeStubs(): void {
         const [target = "", current] = locate(moves, module, name).split("#");
         return `${keyword} { ${current} as ${name} } from "${relative(dirname(stub), fileIn("src", target))}";\n`;
       });
-    const text = [...reexport("export", values[specifier]), ...reexport("export type", types[specifier])].join("");
-    // Unchanged stubs keep their times, so that caches hold and a program that loads them meanwhile never reads half of one.
-    if (existsSync(stub) && readFileSync(stub, "utf8") === text) continue;
-    mkdirSync(dirname(stub), { recursive: true });
-    writeFileSync(stub, text);
+    const text = [plainNames, ...reexport("export", values[specifier]), ...reexport("export type", types[specifier])].join("");
+    writeStub(stub, text);
   }
+  writeStub(
+    fileIn(".compat", "core/plain-names"),
+    'export {};\ndeclare module "../src/kernel/world.ts" {\n  interface PlainNames {\n    allowed: true;\n  }\n}\n',
+  );
+}
+
+/** Unchanged stubs keep their times, so that caches hold and a program that loads them meanwhile never reads half of one. */
+function writeStub(path: string, text: string): void {
+  if (existsSync(path) && readFileSync(path, "utf8") === text) return;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
 }
 
 if (process.argv[1] === import.meta.filename) writeStubs();

@@ -4,14 +4,15 @@ import { describe, expect, it } from "vitest";
 import { isRejection, reasons } from "./kernel/command.ts";
 import { makePlainWorld } from "./kernel/plain-world.ts";
 import { makeRegistry } from "./kernel/registry.ts";
-import type { NodeRow } from "./cluster/member/state.ts";
+import { members, type NodeRow } from "./cluster/member/state.ts";
 import { dutyTransitions, isContactEvent } from "./cluster/member/transitions.ts";
 import { registry } from "./registry.ts";
 import { readyCluster, RulesBench } from "./testing/rules-bench.ts";
 import { actorOf, story } from "./testing/rules-stories.ts";
+import { byName } from "./kernel/world.ts";
 
 const dutiesOf = (bench: RulesBench): ReadonlyMap<string, NodeRow> =>
-  new Map([...bench.world.all<NodeRow>("node")].map(({ id, row }) => [id, row]));
+  new Map([...bench.world.all(members)].map(({ id, row }) => [id, row]));
 
 describe("whatever is asked", () => {
   it("no rule throws, every refusal says what to do, and every event is one that its own Schema takes", () => {
@@ -63,7 +64,7 @@ describe("whatever is asked", () => {
         const replayed = makePlainWorld(registry);
         for (const events of bench.entries) replayed.apply(JSON.parse(JSON.stringify(events)) as typeof events);
         for (const { name } of registry.nouns) {
-          const rows = (world: typeof replayed) => [...world.all(name)].map(({ at: _at, ...stored }) => stored);
+          const rows = (world: typeof replayed) => [...world.all(byName(name))].map(({ at: _at, ...stored }) => stored);
           expect(JSON.stringify(rows(replayed))).toBe(JSON.stringify(rows(bench.world)));
         }
       }),

@@ -3,7 +3,7 @@
  * Then the faults end for a part of the nodes that holds a quorum, the others freeze, and that part must work again within
  * a bounded time (liveness). Then all come back, must agree, and the clients' histories are judged.
  */
-import type { NodeRow } from "@aether/core/internal/cluster/member/state";
+import { members } from "@aether/core/internal/cluster/member/state";
 import type { NodeId } from "@aether/raft/internal/types";
 import { firstEntry } from "@aether/store/internal/log/start";
 import { rowsOf } from "./checks/restores.ts";
@@ -289,7 +289,7 @@ class Simulation {
   /** Nodes that were drained are put back on duty: from off duty nobody rejoins. */
   #recall(): void {
     const { cluster } = this;
-    for (const { id, row } of cluster.leader()?.store.world.all<NodeRow>("node") ?? []) {
+    for (const { id, row } of cluster.leader()?.store.world.all(members) ?? []) {
       if (row.duty === "draining" || row.duty === "decommissioned") cluster.order({ type: "UndrainNode", id });
     }
     cluster.world.after(500, null, "recall", () => this.#recall());

@@ -2,14 +2,14 @@
 import type { CommandType } from "@aether/core/internal/kernel/command";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { tableName, type Stored, type Table, type World } from "@aether/core/internal/kernel/world";
+import { tableName, type Stored, type Table, type World, type TableName } from "@aether/core/internal/kernel/world";
 
 /** A world of the caller's own, which knows nouns only by name. */
 export interface OwnWorld {
-  get<R = unknown>(noun: string, id: string): Stored<R> | undefined;
-  all<R = unknown>(noun: string): Iterable<Stored<R>>;
-  count(noun: string): number;
-  storedBytes?(noun: string): number;
+  get<R = unknown>(noun: TableName, id: string): Stored<R> | undefined;
+  all<R = unknown>(noun: TableName): Iterable<Stored<R>>;
+  count(noun: TableName): number;
+  storedBytes?(noun: TableName): number;
 }
 
 /** Answers indexes by scanning. No noun of 0.2.0 has sums or due times. */

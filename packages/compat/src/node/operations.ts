@@ -3,7 +3,7 @@ import { RecordDrill } from "../core/backup-job/commands.ts";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { theCluster } from "../core/cluster/state.ts";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import type { Stored } from "@aether/core/internal/kernel/world";
+import { byName, type Stored } from "@aether/core/internal/kernel/world";
 import { restorations } from "../core/restoration/state.ts";
 import type { BackupDeps } from "@aether/node/internal/cluster/backup/operations";
 import {
@@ -28,7 +28,7 @@ export interface ListOf {
 }
 
 export const listRows = (d: OperationDeps, { noun, name, show }: ListOf, query: Parameters<typeof listTables>[2]["query"]) =>
-  listTables(d, { name, tables: [noun], show: (rows, id) => show(rows.get(noun, id) as Stored) }, { query });
+  listTables(d, { name, tables: [byName(noun)], show: (rows, id) => show(rows.get(byName(noun), id) as Stored) }, { query });
 
 /** A row as answers show it: its fields, and where they come from. */
 export function showRow(idField: "name" | "key", stored: Stored): Record<string, unknown> {
@@ -46,7 +46,7 @@ export async function readOne(
 ): Promise<Record<string, unknown> | Rejection> {
   const at = await readPoint(d, consistency);
   if (typeof at !== "number") return at;
-  const stored = d.store.world.get(noun, id);
+  const stored = d.store.world.get(byName(noun), id);
   return stored === undefined
     ? reject("not_found", `there is no ${noun} ${id}`, `GET /v1/${noun}s shows what there is (aether ${listOf(noun)} list)`)
     : showRow(idField, stored);
@@ -75,7 +75,7 @@ export async function readAll(
 ): Promise<{ readonly index: number; readonly rows: readonly Record<string, unknown>[] } | Rejection> {
   const at = await readPoint(d, consistency);
   if (typeof at !== "number") return at;
-  const all = [...d.store.world.all(noun)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const all = [...d.store.world.all(byName(noun))].toSorted((a, b) => (a.id < b.id ? -1 : 1));
   return { index: d.store.applied, rows: all.map((stored) => showRow(idField, stored)) };
 }
 

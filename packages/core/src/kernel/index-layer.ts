@@ -1,7 +1,7 @@
 /** Indexes and due times of a world in which some rows replace those of a base world. It holds the replaced rows only. */
 import { compareDue, RowIndexes } from "./row-indexes.ts";
 import { byText } from "./sort-steps.ts";
-import { addSums, type Due, type Stored, type Sums, type Table, type World } from "./world.ts";
+import { addSums, byName, type Due, type Stored, type Sums, type Table, type World } from "./world.ts";
 
 interface Replacement {
   readonly hidden: Stored | undefined;
@@ -23,7 +23,7 @@ export class IndexLayer {
 
   /** Shows this row, or none, in place of the base's. Call it again when the base's row changes. */
   replace(noun: string, id: string, shown: Stored | undefined): void {
-    if (this.#shown.covers(noun)) this.#set(noun, id, { hidden: this.#base.get(noun, id), shown });
+    if (this.#shown.covers(noun)) this.#set(noun, id, { hidden: this.#base.get(byName(noun), id), shown });
   }
 
   /** Shows the base's row again. */
@@ -33,17 +33,19 @@ export class IndexLayer {
 
   by<R>(noun: string, index: string, key: string): readonly Stored<R>[] {
     const hidden = new Set(this.#hidden.ids(noun, index, key));
-    const kept = this.#base.by<R>(noun, index, key).filter(({ id }) => !hidden.has(id));
+    const kept = this.#base.by<R>(byName(noun), index, key).filter(({ id }) => !hidden.has(id));
     const shown = this.#shown.ids(noun, index, key).map((id) => this.#replaced.get(`${noun}/${id}`)?.shown as Stored<R>);
     return shown.length === 0 ? kept : [...kept, ...shown].toSorted((a, b) => byText(a.id, b.id));
   }
 
   countBy(noun: string, index: string, key: string): number {
-    return this.#base.countBy(noun, index, key) - this.#hidden.count(noun, index, key) + this.#shown.count(noun, index, key);
+    return (
+      this.#base.countBy(byName(noun), index, key) - this.#hidden.count(noun, index, key) + this.#shown.count(noun, index, key)
+    );
   }
 
   sumBy(noun: string, index: string, key: string): Sums {
-    const kept = addSums(this.#base.sumBy(noun, index, key), this.#hidden.sums(noun, index, key), -1);
+    const kept = addSums(this.#base.sumBy(byName(noun), index, key), this.#hidden.sums(noun, index, key), -1);
     return addSums(kept, this.#shown.sums(noun, index, key));
   }
 

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { settings } from "../cluster/setting/state.ts";
 import { address, clusterName, nodeName, settingKey } from "./grammar.ts";
 import { jsonEqual, jsonFault } from "./json.ts";
 import { editDistance, nearest } from "./nearest.ts";
@@ -7,6 +8,7 @@ import { makePlainWorld } from "./plain-world.ts";
 import { registry } from "../registry.ts";
 import { SettingChanged } from "../cluster/setting/events.ts";
 import { admittedJson } from "../testing/admitted-json.ts";
+import { byName } from "./world.ts";
 
 describe("names", () => {
   it("fit together into 63 characters, begin with a letter, and do not end with a hyphen", () => {
@@ -99,10 +101,10 @@ describe("the plain world", () => {
     const world = makePlainWorld(registry);
     world.apply([SettingChanged.of("k", { value: 1, description: "" }), SettingChanged.of("k", { value: 2, description: "" })]);
     world.apply([SettingChanged.of("l", { value: 1, description: "" })], { index: 9, at: 77 });
-    expect(world.get("setting", "k")).toEqual({ id: "k", version: 2, index: 1, at: 1_000, row: { value: 2, description: "" } });
-    expect(world.get("setting", "l")).toMatchObject({ version: 1, index: 9, at: 77 });
-    expect([world.index, world.count("setting")]).toEqual([9, 2]);
+    expect(world.get(settings, "k")).toEqual({ id: "k", version: 2, index: 1, at: 1_000, row: { value: 2, description: "" } });
+    expect(world.get(settings, "l")).toMatchObject({ version: 1, index: 9, at: 77 });
+    expect([world.index, world.count(settings)]).toEqual([9, 2]);
     expect(() => world.apply([{ type: "Unheard", v: 1, id: "x" }])).toThrow("unknown event type Unheard");
-    expect(() => world.get("unheard", "x")).toThrow("there is no noun unheard");
+    expect(() => world.get(byName("unheard"), "x")).toThrow("there is no noun unheard");
   });
 });

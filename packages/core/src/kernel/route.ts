@@ -6,7 +6,7 @@ import type * as Schema from "effect/Schema";
 import type { Command, Rejection } from "./command.ts";
 import type { Identity, Role } from "./event.ts";
 import type { Written } from "./route-shapes.ts";
-import type { Table, World } from "./world.ts";
+import type { Table, World, TableName } from "./world.ts";
 
 export type Fields = Readonly<Record<string, Schema.Top>>;
 // oxlint-disable-next-line typescript/no-generated-empty-object-type -- reading an undeclared parameter must not compile
@@ -48,7 +48,7 @@ export interface RouteContext {
 export interface RouteList<R> {
   readonly name: string;
   /** The list has one item for each id that any of these holds. */
-  readonly tables: readonly (Table<never> | string)[];
+  readonly tables: readonly (Table<never> | TableName)[];
   /** True when this request wants only the ids of the first table, which must be small. The other tables are then not walked. */
   idsOfFirst?(this: void, request: R): boolean;
   /** `rows` holds the rows of this id only, and `world` may be newer than the list. Undefined leaves the item out. */

@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { MemoryWorld } from "./memory-world.ts";
 import type { Noun } from "./noun.ts";
-import type { Stored, Table, World } from "./world.ts";
+import { byName, type Stored, type Table, type World } from "./world.ts";
 
 interface Job {
   readonly nodes: readonly string[];
@@ -30,7 +30,11 @@ describe("a world", () => {
     expectTypeOf(world.get(jobs, "a")).toEqualTypeOf<Stored<Job> | undefined>();
     expectTypeOf(world.all(job)).toEqualTypeOf<Iterable<Stored<Job>>>();
     expectTypeOf(world.by(jobs, "node", "n1")).toEqualTypeOf<readonly Stored<Job>[]>();
-    expect([world.count(jobs), world.count("job"), world.by<Job>("job", "node", "n2")]).toEqual([5, 5, [world.get(jobs, "a")]]);
+    expect([world.count(jobs), world.count(byName("job")), world.by<Job>(byName("job"), "node", "n2")]).toEqual([
+      5,
+      5,
+      [world.get(jobs, "a")],
+    ]);
   });
 
   it("finds a row once under each of its keys, ascending by id", () => {

@@ -42,27 +42,39 @@ export interface Due {
   readonly at: number;
 }
 
-/** A noun is given as its table, which types the rows, or by its name. */
+/** Empty. The module paths of earlier releases add a member, and with it every string is a {@link TableName} (packages/compat). */
+// oxlint-disable-next-line typescript/no-empty-object-type
+export interface PlainNames {}
+export type TableName = [keyof PlainNames] extends [never] ? string & { readonly isTableName: true } : string;
+
+/** For generic code that has a noun's name from data. Rules import the table, so that the compiler checks rows and indexes. */
+export const byName = (name: string): TableName => name as TableName;
+
+/** A noun is given as its table, which types the rows and the indexes. */
 export interface World {
-  get<R = unknown>(table: Table<R> | string, id: string): Stored<R> | undefined;
+  get<R = unknown>(table: Table<R> | TableName, id: string): Stored<R> | undefined;
   /** In no order that means anything, and not the same on every member: sort before anything that must be equal on every member. */
-  all<R = unknown>(table: Table<R> | string): Iterable<Stored<R>>;
-  count(table: Table<never> | string): number;
+  all<R = unknown>(table: Table<R> | TableName): Iterable<Stored<R>>;
+  count(table: Table<never> | TableName): number;
   /** The rows that have this key in the index, ascending by id. Throws on an index that the registered noun does not declare. */
-  by<R = unknown, I extends string = string>(table: Table<R, I> | string, index: NoInfer<I>, key: string): readonly Stored<R>[];
+  by<R = unknown, I extends string = string>(
+    table: Table<R, I> | TableName,
+    index: NoInfer<I>,
+    key: string,
+  ): readonly Stored<R>[];
   /** How many {@link by} would return, without reading them. */
-  countBy<I extends string = string>(table: Table<never, I> | string, index: NoInfer<I>, key: string): number;
+  countBy<I extends string = string>(table: Table<never, I> | TableName, index: NoInfer<I>, key: string): number;
   /** The table's `sums` over the rows that {@link by} would return, without reading them. */
-  sumBy<I extends string = string>(table: Table<never, I> | string, index: NoInfer<I>, key: string): Sums;
+  sumBy<I extends string = string>(table: Table<never, I> | TableName, index: NoInfer<I>, key: string): Sums;
   /** The first `limit` things of all nouns that are due at `now` or before, ordered by time, noun and id. */
   due(now: number, limit?: number): readonly Due[];
   /** The earliest due time, or the earliest that is later than `after`; null when there is none. */
   nextDue(after?: number): number | null;
   /** Bytes of the noun's rows at this member's last flush, where the world has a disk. For quotas; never for what is applied. */
-  storedBytes?(table: Table<never> | string): number;
+  storedBytes?(table: Table<never> | TableName): number;
 }
 
-export const tableName = (table: Table<never> | string): string => (typeof table === "string" ? table : table.name);
+export const tableName = (table: Table<never> | string): TableName => byName(typeof table === "string" ? table : table.name);
 
 /** Reads whichever world is current. A plain object, so it can be spread. */
 export const forwardingWorld = (current: () => World): World => ({

@@ -1,5 +1,5 @@
 /** Indexes and due times by reading every row: the reference for the kernel's, with which it shares no code. */
-import { tableName, type Due, type Stored, type Sums, type Table, type World } from "../kernel/world.ts";
+import { tableName, byName, type Due, type Stored, type Sums, type Table, type World } from "../kernel/world.ts";
 
 const order = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
 
@@ -9,17 +9,21 @@ export function scanningWorld(rows: Pick<World, "get" | "all" | "count">, tables
     const noun = tableName(table);
     const keysOf = tables.find(({ name }) => name === noun)?.indexes?.[index];
     if (keysOf === undefined) throw new Error(`noun ${noun} has no index ${index}`);
-    return [...rows.all<R>(noun)].filter(({ id, row }) => keysOf(row, id).includes(key)).toSorted((a, b) => order(a.id, b.id));
+    return [...rows.all<R>(byName(noun))]
+      .filter(({ id, row }) => keysOf(row, id).includes(key))
+      .toSorted((a, b) => order(a.id, b.id));
   };
   const timed = (): readonly Due[] =>
     tables
-      .flatMap(({ name: noun, due }) => (due ? [...rows.all(noun)].map(({ id, row }) => ({ noun, id, at: due(row) })) : []))
+      .flatMap(({ name: noun, due }) =>
+        due ? [...rows.all(byName(noun))].map(({ id, row }) => ({ noun, id, at: due(row) })) : [],
+      )
       .filter((due): due is Due => due.at !== null)
       .toSorted((a, b) => a.at - b.at || order(a.noun, b.noun) || order(a.id, b.id));
   return {
-    get: (table, id) => rows.get(tableName(table), id),
-    all: (table) => rows.all(tableName(table)),
-    count: (table) => rows.count(tableName(table)),
+    get: (table, id) => rows.get(byName(tableName(table)), id),
+    all: (table) => rows.all(byName(tableName(table))),
+    count: (table) => rows.count(byName(tableName(table))),
     by,
     countBy: (table, index, key) => by(table, index, key).length,
     sumBy: (table, index, key) => {
@@ -51,7 +55,7 @@ export class ScanComparison {
         const keys = this.#keys.get(`${name}/${index}`) ?? new Set();
         this.#keys.set(`${name}/${index}`, keys);
         const found = new Map<string, Stored[]>();
-        for (const stored of world.all(name))
+        for (const stored of world.all(byName(name)))
           for (const key of new Set(keysOf(stored.row, stored.id))) {
             keys.add(key);
             if (!found.has(key)) found.set(key, []);
@@ -61,9 +65,9 @@ export class ScanComparison {
           const rows = found.get(key) ?? [];
           if (rows.length === 0 && isEmpty(world, name, index, key)) continue;
           const ask = (of: World) => [
-            of.countBy(name, index, key),
-            of.by(name, index, key).map(versionOf),
-            ...sumsText(of.sumBy(name, index, key)),
+            of.countBy(byName(name), index, key),
+            of.by(byName(name), index, key).map(versionOf),
+            ...sumsText(of.sumBy(byName(name), index, key)),
           ];
           const difference = this.#compare(world, `${name} by ${index} "${key}"`, ask, () => rows);
           if (difference !== null) return difference;
@@ -91,9 +95,9 @@ export class ScanComparison {
 }
 
 const isEmpty = (world: World, noun: string, index: string, key: string): boolean =>
-  world.countBy(noun, index, key) === 0 &&
-  world.by(noun, index, key).length === 0 &&
-  Object.values(world.sumBy(noun, index, key)).every((sum) => sum === 0);
+  world.countBy(byName(noun), index, key) === 0 &&
+  world.by(byName(noun), index, key).length === 0 &&
+  Object.values(world.sumBy(byName(noun), index, key)).every((sum) => sum === 0);
 
 const versionOf = (stored: Stored | undefined): string =>
   stored ? `${stored.id} v${stored.version} at ${stored.index}` : "no row";

@@ -4,6 +4,7 @@ import type { DomainEvent, Identity } from "../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../kernel/plain-world.ts";
 import type { NodeRow } from "../cluster/member/state.ts";
 import { registry } from "../registry.ts";
+import { byName } from "../kernel/world.ts";
 
 export const operator: Identity = { name: "ops", role: "operator" };
 export const memberOf = (name: string): Identity => ({ name, role: "member" });
@@ -42,7 +43,7 @@ export class RulesBench {
   }
 
   node(name: string): NodeRow {
-    const row = this.world.get<NodeRow>("node", name)?.row;
+    const row = this.world.get<NodeRow>(byName("node"), name)?.row;
     if (row === undefined) throw new Error(`there is no node ${name}`);
     return row;
   }

@@ -9,9 +9,9 @@ import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/eve
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import type { Stored, World } from "@aether/core/internal/kernel/world";
+import { byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
-import { partOf, type RestorationRow } from "@aether/core/internal/cluster/restoration/state";
+import { partOf, restorationParts, restorations } from "@aether/core/internal/cluster/restoration/state";
 import type { Index } from "@aether/raft/internal/types";
 import { hold } from "./violation.ts";
 
@@ -19,7 +19,7 @@ import { hold } from "./violation.ts";
 export type WantedFiles = ReadonlyMap<string, string>;
 
 export function wantedFiles(world: World): WantedFiles {
-  const files = registry.nouns.flatMap((noun) => [...world.all(noun.name)].flatMap((stored) => knownFilesOf(noun, stored)));
+  const files = registry.nouns.flatMap((noun) => [...world.all(noun)].flatMap((stored) => knownFilesOf(noun, stored)));
   return new Map(files.filter(({ path }) => !path.startsWith(`${observedFolder}/`)).map(({ path, text }) => [path, text]));
 }
 
@@ -115,7 +115,8 @@ export class Restores {
     const restore = this.#started.get(id);
     hold(restore !== undefined, "a restore is asked for", () => `${id} is applied at ${index}`);
     for (const [thing, planned] of restore.changes) {
-      const now = this.world.get(...cut(thing))?.index ?? 0;
+      const [noun, key] = cut(thing);
+      const now = this.world.get(byName(noun), key)?.index ?? 0;
       const differs = (): string => `${id} at ${index}: ${thing} is of entry ${now}, and was of ${planned}`;
       hold(now === planned, "a restore is of what it was planned of", differs);
     }
@@ -147,16 +148,16 @@ export class Restores {
   #settingOf(thing: string): RestoredThing[] {
     const [noun, id] = cut(thing);
     if (noun !== "setting") return [];
-    const stored = this.world.get<{ readonly value: unknown }>(noun, id);
+    const stored = this.world.get<{ readonly value: unknown }>(byName(noun), id);
     return [{ id, version: stored?.version ?? 0, value: stored?.row.value }];
   }
 
   /** One at a time, and nothing is left of one that has ended. */
   #checkStaging(index: Index): void {
-    const staging = [...this.world.all<RestorationRow>("restoration")].filter(({ row }) => row.state === "staging");
+    const staging = [...this.world.all(restorations)].filter(({ row }) => row.state === "staging");
     const names = staging.map(({ id }) => id);
     hold(names.length <= 1, "one restore is staged at a time", () => `${names.join()} at ${index}`);
-    const left = [...this.world.all("restoration-part")].find(({ id }) => !names.includes(partOf(id).restoration));
+    const left = [...this.world.all(restorationParts)].find(({ id }) => !names.includes(partOf(id).restoration));
     hold(left === undefined, "no part outlives its restore", () => `${left?.id} at ${index}`);
   }
 }
@@ -164,7 +165,9 @@ export class Restores {
 /** All rows of a world as text, in one order. */
 export function rowsOf(world: World): string {
   const rows = registry.nouns.flatMap(({ name }) =>
-    [...world.all(name)].map((stored) => JSON.stringify([name, stored.id, stored.version, stored.index, stored.at, stored.row])),
+    [...world.all(byName(name))].map((stored) =>
+      JSON.stringify([name, stored.id, stored.version, stored.index, stored.at, stored.row]),
+    ),
   );
   return rows.toSorted().join("\n");
 }

@@ -7,6 +7,7 @@ import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import { blobOf, commitOf, oidOf, treeOf } from "../git/object.ts";
 import { Folders } from "../git/folders.ts";
 import { BackupReader } from "./backup-reader.ts";
@@ -79,7 +80,7 @@ describe("a backup's reader", () => {
     const rows = await all(reader.rows(commits[2] ?? ""));
     const now: BackedUpRow[] = registry.nouns
       .filter(({ backup }) => backup !== undefined)
-      .flatMap(({ name }) => [...b.member.store.world.all(name)].map((stored) => ({ noun: name, stored })));
+      .flatMap(({ name }) => [...b.member.store.world.all(byName(name))].map((stored) => ({ noun: name, stored })));
     const { index, at } = b.member.store.moment();
     const known = ({ noun, stored }: BackedUpRow): BackedUpRow =>
       noun === "setting" ? { noun, stored: { ...stored, version: 1, index, at } } : { noun, stored };

@@ -7,6 +7,7 @@
  */
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { byName } from "@aether/core/internal/kernel/world";
 import { eventLoop } from "../timing.ts";
 import type { FolderTree } from "../folder-tree.ts";
 import { Folders } from "../git/folders.ts";
@@ -132,7 +133,7 @@ export class BackupWriter {
     const moment = store.moment();
     const things = [...this.gathered.things()].map((thing) => {
       const [noun, id] = [nounOf(thing), idOf(thing)];
-      return { noun, id, stored: store.world.get(noun, id) };
+      return { noun, id, stored: store.world.get(byName(noun), id) };
     });
     const builder = this.builder(head, moment, false, noPace);
     if (!force && !(await builder.wantsOther(things))) {

@@ -3,6 +3,7 @@ import { memberOf, readyCluster, type RulesBench } from "@aether/core/internal/t
 import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { describe, expect, it } from "vitest";
+import { members } from "@aether/core/internal/cluster/member/state";
 import { blobOf, oidOf } from "../git/object.ts";
 import { Gathered } from "./gathered.ts";
 
@@ -76,7 +77,7 @@ describe("what has changed since a commit", () => {
     const bench = readyCluster(3);
     const { gathered, apply } = watched(bench);
     const fileNow = (): string => {
-      const file = wantedFile(registry.noun("node") as Noun, bench.world.get("node", "n2")!);
+      const file = wantedFile(registry.noun("node") as Noun, bench.world.get(members, "n2")!);
       return oidOf(blobOf(file?.text ?? ""));
     };
     gathered.committed(10);

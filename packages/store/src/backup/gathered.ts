@@ -4,6 +4,7 @@
  */
 import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { EventStore } from "../types.ts";
 import { blobOf, oidOf, type Oid } from "../git/object.ts";
 
@@ -163,7 +164,7 @@ export class Gathered {
 
   private wantedOf(thing: Thing): Oid | null {
     const noun = this.registry.noun(nounOf(thing));
-    const stored = this.store.world.get(nounOf(thing), idOf(thing));
+    const stored = this.store.world.get(byName(nounOf(thing)), idOf(thing));
     const file = noun === undefined || stored === undefined ? null : wantedFile(noun, stored);
     return file === null ? null : oidOf(blobOf(file.text));
   }

@@ -8,6 +8,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import { apply, begin, gone, stage, desired } from "../events/testing/restoring.ts";
 import { commitOf, entriesOf, treeOf } from "../git/object.ts";
 import type { EventStore } from "../types.ts";
@@ -31,7 +32,7 @@ async function started(): Promise<BackedUp> {
 const filesIn = (world: World): Map<string, string> =>
   new Map(
     registry.nouns.flatMap((noun) =>
-      [...world.all(noun.name)].flatMap((stored) => filesOf(noun, stored).map(({ path, text }) => [path, text] as const)),
+      [...world.all(noun)].flatMap((stored) => filesOf(noun, stored).map(({ path, text }) => [path, text] as const)),
     ),
   );
 
@@ -44,7 +45,7 @@ function found(past: WorldAt): WorldAt & { ok: true } {
 }
 
 function value(past: WorldAt, id: string): unknown {
-  return found(past).world.get<{ value: unknown }>("setting", id)?.row.value;
+  return found(past).world.get(settings, id)?.row.value;
 }
 
 /** Settings app/x of 0, 1, 2, … each in an entry of its own; gives the index of the first. */
@@ -203,7 +204,7 @@ describe("a log position", () => {
           const { store } = b.member;
           const then = new Map<number, Map<string, string>>();
           let restoration = 0;
-          const versionOf = (id: string): number => store.world.get("setting", id)?.version ?? 0;
+          const versionOf = (id: string): number => store.world.get(settings, id)?.version ?? 0;
           const commands = (each: (typeof steps)[number]): Command | null => {
             if (each.do === "set")
               return { type: "SetSetting", id: each.name, value: each.name === "cpu_warning" ? each.to / 100 : each.to };

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import { StoreCluster } from "./testing/store-cluster.ts";
 
 let cluster: StoreCluster;
@@ -101,7 +102,7 @@ describe("three stores", () => {
       // every sum was given to exactly one request: none lost, none run twice
       expect(acknowledged.map((s) => s.content)).toEqual(acknowledged.map((_, i) => i + 1));
       expect(acknowledged.map((s) => s.version)).toEqual(acknowledged.map((_, i) => i + 2));
-      for (const s of stores) expect(s.world.get("box", box)).toMatchObject({ row: { content: acknowledged.length } });
+      for (const s of stores) expect(s.world.get(byName("box"), box)).toMatchObject({ row: { content: acknowledged.length } });
     }
     expect(stores.every((s) => s.stats().first > 1)).toBe(true);
     if (ended.length === 0) await cluster.until("the watch saw it all", () => watched.at(-1) === stores[1]?.applied);

@@ -12,7 +12,7 @@ import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest 
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import { invariant } from "@aether/raft/internal/errors";
 import type { Index, Refusal, Role, Term } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";
@@ -99,7 +99,7 @@ export class Decider {
     if (own === null) return;
     if (index === this.expanding) this.expanding = 0;
     for (const event of own.events) this.overlay.settle(nounOf(this.parts.registry, event).name, event.id, index);
-    const version = this.parts.world.get(own.noun, own.id)?.version ?? 0;
+    const version = this.parts.world.get(byName(own.noun), own.id)?.version ?? 0;
     invariant(!own.current || version === own.version, `what was decided ahead of commit is what entry ${index} made`);
   }
 

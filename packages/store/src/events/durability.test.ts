@@ -2,6 +2,7 @@ import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { Kind } from "@aether/raft/internal/types";
+import { byName } from "@aether/core/internal/kernel/world";
 import { boxRegistry, filled } from "./testing/box-noun.ts";
 import { HandLog, OneMember, operator, picture, someHistory } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";
@@ -50,7 +51,7 @@ describe("the flush behind the apply", () => {
       m.commit();
       const before = turns;
       await m.store.flush();
-      expect([m.store.stats().flushed, m.store.world.count("box")]).toEqual([rows + 1, rows]);
+      expect([m.store.stats().flushed, m.store.world.count(byName("box"))]).toEqual([rows + 1, rows]);
       return turns - before;
     };
     const [few, large] = [await turnsOf(20, 10), await turnsOf(20, 600_000)];
@@ -176,7 +177,7 @@ describe("the flush behind the apply", () => {
     const before = picture(m);
     await m.restart();
     expect(picture(m)).toEqual(before);
-    expect([...m.store.world.all("box")].map(({ id, version }) => [id, version])).toEqual([
+    expect([...m.store.world.all(byName("box"))].map(({ id, version }) => [id, version])).toEqual([
       ["a", 1],
       ["c", 1],
     ]);
@@ -219,12 +220,12 @@ describe("after a restart", () => {
   it("time does not go back, whatever the clock says", async () => {
     const m = await leading();
     await m.ask({ type: "FillBox", id: "a", content: 1 });
-    const before = m.store.world.get("box", "a")?.at ?? 0;
+    const before = m.store.world.get(byName("box"), "a")?.at ?? 0;
     await m.restart();
     m.now = 1;
     m.lead();
     await m.ask({ type: "FillBox", id: "a", content: 2 });
-    expect(m.store.world.get("box", "a")?.at).toBe(before);
+    expect(m.store.world.get(byName("box"), "a")?.at).toBe(before);
   });
 
   it("membership, checkpoints and the time of entries are those of before", async () => {

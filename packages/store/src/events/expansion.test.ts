@@ -2,6 +2,7 @@
 import type { RecordedEntry } from "@aether/core/internal/kernel/event";
 import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import { OneMember, carry } from "./testing/one-member.ts";
 import { apply, arranged, begin, gone, ok, pictureOf, set, stage, staged, desired } from "./testing/restoring.ts";
 
@@ -15,7 +16,7 @@ afterEach(async () => {
 });
 
 const settings = ({ store }: OneMember): Record<string, unknown> =>
-  Object.fromEntries([...store.world.all<{ value: unknown }>("setting")].map(({ id, row }) => [id, row.value]));
+  Object.fromEntries([...store.world.all<{ value: unknown }>(byName("setting"))].map(({ id, row }) => [id, row.value]));
 const turns = async (n = 30): Promise<void> => {
   for (let i = 0; i < n; i++) await new Promise(setImmediate);
 };
@@ -49,7 +50,7 @@ describe("an entry that stands for others", () => {
     const { index, answer } = ok(await member.ask(apply("r1")));
     expect(answer).toEqual({ things: 3, appliedAt: null });
     expect(settings(member)).toEqual({ a: 10, c: 2, d: 13 });
-    expect(member.store.world.get("setting", "a")).toMatchObject({ version: 2, index });
+    expect(member.store.world.get(byName("setting"), "a")).toMatchObject({ version: 2, index });
     expect(told).toEqual([
       ["restoration-part/r1/1", "restoration-part/r1/2", "restoration/r1", "setting/a", "setting/b", "setting/d"],
     ]);

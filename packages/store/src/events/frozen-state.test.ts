@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { FrozenRow } from "../types.ts";
 import { OneMember } from "./testing/one-member.ts";
 
@@ -15,7 +16,7 @@ async function member(): Promise<OneMember> {
 }
 
 const present = (m: OneMember): FrozenRow[] =>
-  [...m.store.world.all("box")]
+  [...m.store.world.all(byName("box"))]
     .map((stored) => ({ noun: "box", stored }))
     .toSorted((a, b) => (a.stored.id < b.stored.id ? -1 : 1));
 

@@ -4,7 +4,7 @@ import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import * as fc from "fast-check";
@@ -26,7 +26,10 @@ const put = (name: string): CommandType => ({
   type: name,
   roles: ["operator"],
   parse: (input) => input as never,
-  decide: (world, command) => ({ events: [{ ...command, v: 1 }], answer: world.by(name, "node", "n1").map(({ id }) => id) }),
+  decide: (world, command) => ({
+    events: [{ ...command, v: 1 }],
+    answer: world.by(byName(name), "node", "n1").map(({ id }) => id),
+  }),
 });
 
 /** Its one event and its one command have the noun's name. */
@@ -79,7 +82,7 @@ describe("indexes and due times equal a full scan", () => {
         world.apply(before);
         const planned = new PlannedWorld(registry, world);
         for (const event of plan) {
-          const { version = 0, index = 0 } = world.get(event.type, event.id) ?? {};
+          const { version = 0, index = 0 } = world.get(byName(event.type), event.id) ?? {};
           planned.begin({ noun: event.type, id: event.id, version, index });
           planned.add(event);
         }
@@ -152,7 +155,7 @@ describe("a store with indexes", () => {
     await carry(meta, member.snapshots, other.snapshots);
     await other.store.stateMachine.restore(meta, other.snapshots);
     for (const { store } of [member, other]) {
-      expect(store.world.by("job", "node", "n1")).toMatchObject([{ id: "b" }]);
+      expect(store.world.by(byName("job"), "node", "n1")).toMatchObject([{ id: "b" }]);
       check(store.world);
     }
   });

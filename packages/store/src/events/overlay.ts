@@ -1,6 +1,6 @@
 /** The leader's rows ahead of commit: what its own entries in flight will make of the applied rows. */
 import { IndexLayer } from "@aether/core/internal/kernel/index-layer";
-import { tableName, type Due, type Stored, type Sums, type Table, type World } from "@aether/core/internal/kernel/world";
+import { tableName, byName, type Due, type Stored, type Sums, type Table, type World } from "@aether/core/internal/kernel/world";
 
 interface Ahead {
   readonly stored: Stored | undefined;
@@ -78,7 +78,7 @@ export class Overlay implements World {
   }
 
   storedBytes(table: Table<never> | string): number {
-    return this.base.storedBytes?.(table) ?? 0;
+    return this.base.storedBytes?.(tableName(table)) ?? 0;
   }
 
   put(noun: string, id: string, stored: Stored | undefined, index: number): void {
@@ -112,6 +112,6 @@ export class Overlay implements World {
   }
 
   private difference(noun: string, id: string, stored: Stored | undefined): number {
-    return (stored === undefined ? 0 : 1) - (this.base.get(noun, id) === undefined ? 0 : 1);
+    return (stored === undefined ? 0 : 1) - (this.base.get(byName(noun), id) === undefined ? 0 : 1);
   }
 }

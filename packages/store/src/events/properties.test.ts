@@ -2,6 +2,7 @@
 import * as fc from "fast-check";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Answer } from "../types.ts";
 import { OneMember, operator, picture } from "./testing/one-member.ts";
 
@@ -136,7 +137,7 @@ describe("for any sequence of commands", () => {
             done.add(name);
           }
           for (const [box, times] of expected)
-            expect(m.store.world.get<{ content: number }>("box", box)?.row.content).toBe(times);
+            expect(m.store.world.get<{ content: number }>(byName("box"), box)?.row.content).toBe(times);
         }),
       ),
       { numRuns: 60 },

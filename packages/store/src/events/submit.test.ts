@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Answer, Submission } from "../types.ts";
 import { filled } from "./testing/box-noun.ts";
 import type { Box } from "./testing/box-noun.ts";
@@ -17,7 +18,7 @@ const leading = async (options: MemberOptions = {}): Promise<OneMember> => {
 };
 const fill = (id: string, content: number, more: object = {}) => ({ type: "FillBox", id, content, ...more });
 const add = (id: string, amount: number) => ({ type: "AddToBox", id, amount });
-const box = (id: string): Box | undefined => member.store.world.get<Box>("box", id)?.row;
+const box = (id: string): Box | undefined => member.store.world.get<Box>(byName("box"), id)?.row;
 const reasonOf = (a: Answer): string => (a.ok ? "ok" : a.rejection.reason);
 /** Submits without waiting; the answer appears in the list. */
 const later = (command: Parameters<OneMember["ask"]>[0], request: string | null = null): Answer[] => {
@@ -34,7 +35,7 @@ describe("a command on the leader", () => {
     await leading();
     const answer = await member.ask(fill("a", 7));
     expect(answer).toEqual({ ok: true, index: 2, version: 1, changed: true, replayed: false });
-    expect(member.store.world.get("box", "a")).toMatchObject({ version: 1, index: 2, row: { content: 7 } });
+    expect(member.store.world.get(byName("box"), "a")).toMatchObject({ version: 1, index: 2, row: { content: 7 } });
   });
 
   it("gives back what the rule answered", async () => {
@@ -74,10 +75,10 @@ describe("a command on the leader", () => {
   it("carries a time that never goes back, whatever the clock does", async () => {
     await leading();
     await member.ask(fill("a", 1));
-    const before = member.store.world.get("box", "a")?.at ?? 0;
+    const before = member.store.world.get(byName("box"), "a")?.at ?? 0;
     member.now -= 500;
     await member.ask(fill("a", 2));
-    expect(member.store.world.get("box", "a")?.at).toBe(before);
+    expect(member.store.world.get(byName("box"), "a")?.at).toBe(before);
   });
 
   it("is refused as overloaded when too many are in flight", async () => {

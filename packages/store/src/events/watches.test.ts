@@ -1,5 +1,6 @@
 import type { RecordedEntry } from "@aether/core/internal/kernel/event";
 import { afterEach, describe, expect, it } from "vitest";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Compacted, EntriesPage, Watch, WatchOptions } from "../types.ts";
 import { OneMember, carry } from "./testing/one-member.ts";
 import { watchesMax } from "./watches.ts";
@@ -209,7 +210,7 @@ describe("controllers", () => {
     await leading();
     const told: unknown[] = [];
     const stop = member.store.onApplied((changed, applied) =>
-      told.push([[...(changed ?? [])], applied, member.store.world.count("box")]),
+      told.push([[...(changed ?? [])], applied, member.store.world.count(byName("box"))]),
     );
     await member.ask({ type: "FillBox", id: "a", content: 1 });
     await member.ask({ type: "MoveAll", id: "a", to: "b" });

@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { registry } from "@aether/core/internal/registry";
 import { readyCluster } from "@aether/core/internal/testing/rules-bench";
+import { members } from "@aether/core/internal/cluster/member/state";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Api } from "../../base/context/api.ts";
 import { nounsOfThePlace, nounsRead, readWorld } from "./new-world.ts";
 
@@ -15,9 +17,9 @@ describe("the world that a backup is restored into", () => {
     const settings = [{ key: "cpu_warning", value: 0.75, description: "share", version: 1, index: 3, at: 1_000 }];
     const api = { bytes: () => Promise.resolve([Buffer.from(JSON.stringify({ index: 3, settings }))]) } as unknown as Api;
     const world = await readWorld(api);
-    const stored = world.get("setting", "cpu_warning");
-    expect([...world.all("setting")]).toEqual([stored]);
+    const stored = world.get(byName("setting"), "cpu_warning");
+    expect([...world.all(byName("setting"))]).toEqual([stored]);
     expect(registry.noun("setting")?.backup?.wanted(stored?.row)).toEqual({ value: 0.75, description: "share" });
-    expect([world.count("setting"), world.count("node"), world.get("setting", "x")]).toEqual([1, 0, undefined]);
+    expect([world.count(byName("setting")), world.count(members), world.get(byName("setting"), "x")]).toEqual([1, 0, undefined]);
   });
 });

@@ -1,4 +1,5 @@
 import type { Condition } from "../../kernel/condition.ts";
+import { members } from "../member/state.ts";
 import { standingOf, type AgentRow } from "./state.ts";
 import { isNameShared, nameShared } from "./view.ts";
 
@@ -17,7 +18,7 @@ export const nodeLost: Condition<AgentRow> = {
       row.contact === "reachable"
     )
       return null;
-    if (row.contact !== "lost" || world.get<{ contact: string }>("node", name)?.row.contact === "lost") return "unknown";
+    if (row.contact !== "lost" || world.get(members, name)?.row.contact === "lost") return "unknown";
     return { summary: `node ${name} is lost`, next: { when: "to see what ran there", command: `aether node show ${name}` } };
   },
 };

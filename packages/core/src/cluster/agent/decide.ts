@@ -10,6 +10,7 @@ import { decideDrain } from "../member/decide.ts";
 import { volumeRefusal, volumesOn } from "../member/holdings.ts";
 import { members } from "../member/state.ts";
 import { contactEvent, dutyWord } from "../member/transitions.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { agents, dueOf, isJudged, standingOf, takesLease, type AgentRow } from "./state.ts";
@@ -114,14 +115,13 @@ export const agentRules = [
   })),
 ];
 
-/** By name, because that noun builds on this one. */
 function drain(world: World, id: string, row: AgentRow, reason: string): Decision {
   if (isDrained(row.duty)) return nothing;
   if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
   return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
 }
 
-const hasPlacements = (world: World, id: string): boolean => world.countBy("placement", "node", id) > 0;
+const hasPlacements = (world: World, id: string): boolean => world.countBy(placements, "node", id) > 0;
 
 export const isEvacuated = (world: World, id: string): boolean =>
   world.get(agents, id)?.row.evacuating === true && !hasPlacements(world, id);

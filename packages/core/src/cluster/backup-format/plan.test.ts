@@ -5,12 +5,14 @@ import type { World } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { admittedJson } from "../../testing/admitted-json.ts";
 import { readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { members } from "../member/state.ts";
+import { settings } from "../setting/state.ts";
 import { changesOf, chosenBy, planRestore, type Plan } from "./plan.ts";
 import { filesOf, observedFolder, parseThing, type WantedThing } from "./thing-files.ts";
 
 /** Path and text of everything that is wanted in a world. */
 function wantedFiles(world: World): Map<string, string> {
-  const files = registry.nouns.flatMap((noun) => [...world.all(noun.name)].flatMap((stored) => filesOf(noun, stored)));
+  const files = registry.nouns.flatMap((noun) => [...world.all(noun)].flatMap((stored) => filesOf(noun, stored)));
   return new Map(files.filter(({ path }) => !path.startsWith(`${observedFolder}/`)).map(({ path, text }) => [path, text]));
 }
 
@@ -79,7 +81,7 @@ describe("a restore", () => {
       ["SettingChanged"],
       ["SettingRemoved"],
     ]);
-    expect(unchanged).toBe(bench.world.count("setting") + bench.world.count("node") + 1 - 3);
+    expect(unchanged).toBe(bench.world.count(settings) + bench.world.count(members) + 1 - 3);
   });
 
   it("leaves alone what is not wanted state, and says so", () => {

@@ -4,7 +4,7 @@ import { jsonEqual } from "../../kernel/json.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { byText, sortSteps } from "../../kernel/sort-steps.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
 import type { WantedThing } from "./thing-files.ts";
 
 export interface FieldChange {
@@ -81,7 +81,7 @@ export function* planSteps(
     if (backup === undefined) continue;
     const ofNoun = goals.get(name) ?? new Map<string, unknown>();
     const ids = new Set(ofNoun.keys());
-    for (const { id } of world.all(name)) {
+    for (const { id } of world.all(byName(name))) {
       if (++looked % stepThings === 0 || due()) yield;
       if (chosen(name, id)) ids.add(id);
     }
@@ -104,7 +104,7 @@ function planThing(
   id: string,
   wanted: unknown,
 ): PlannedThing | KeptThing | null {
-  const stored = world.get(noun, id);
+  const stored = world.get(byName(noun), id);
   const now = stored === undefined ? undefined : backup.wanted(stored.row);
   const isSame = now === undefined ? wanted === undefined : wanted !== undefined && jsonEqual(now, wanted);
   if (isSame && backup.isChanging?.(world, id) !== true) return null;

@@ -1,10 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Noun } from "../../kernel/noun.ts";
-import type { Stored } from "../../kernel/world.ts";
+import { byName, type Stored } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { actorOf, story } from "../../testing/rules-stories.ts";
+import { members } from "../member/state.ts";
 import { BackupFault, filesOf, parseObserved, parseThing, pathOf } from "./thing-files.ts";
 
 const noun = (name: string): Noun => registry.noun(name) as Noun;
@@ -50,7 +51,7 @@ describe("a thing's file", () => {
         ].join("\n"),
       },
     ]);
-    const [wanted, observed] = filesOf(noun("node"), readyCluster(3).world.get("node", "n2")!);
+    const [wanted, observed] = filesOf(noun("node"), readyCluster(3).world.get(members, "n2")!);
     expect(JSON.parse(wanted!.text)).toEqual({ noun: "node", id: "n2", wanted: { duty: "on-duty" } });
     expect(observed?.path).toBe(`observed/${wanted?.path}`);
     expect(JSON.parse(observed!.text)).toMatchObject({ observed: { member: 2, address: "127.0.0.1:7402" } });
@@ -75,7 +76,7 @@ describe("a thing's file", () => {
   });
 
   it("beside it says of which log position its row is, and nothing else does", () => {
-    const n2 = readyCluster(3).world.get("node", "n2")!;
+    const n2 = readyCluster(3).world.get(members, "n2")!;
     const { path, text } = filesOf(noun("node"), n2)[1]!;
     const { id, version, index, at } = n2;
     const observed = noun("node").backup?.observed?.(n2.row);
@@ -95,7 +96,7 @@ describe("a thing's file", () => {
         const bench = readyCluster(3);
         for (const command of commands) bench.try(command, actorOf(command));
         for (const { name, backup } of registry.nouns.filter((one) => one.backup !== undefined))
-          for (const stored of bench.world.all(name)) {
+          for (const stored of bench.world.all(byName(name))) {
             const [wanted, observed] = filesOf(noun(name), stored).map(({ text }) => JSON.parse(text) as Record<string, unknown>);
             const whole = backup?.row(wanted!["wanted"], observed?.["observed"]);
             // as JSON has it, which knows no -0

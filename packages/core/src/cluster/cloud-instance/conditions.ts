@@ -1,4 +1,6 @@
 import type { Condition } from "../../kernel/condition.ts";
+import { members } from "../member/state.ts";
+import { agents } from "../agent/state.ts";
 import { waits, type InstanceRow } from "./state.ts";
 
 export const instanceHeld: Condition<InstanceRow> = {
@@ -8,7 +10,7 @@ export const instanceHeld: Condition<InstanceRow> = {
   forMs: 0,
   recheckMs: 30_000,
   check(row, node, world) {
-    const isWanted = world.get<{ left: boolean }>(row.agent === undefined ? "node" : "agent", node)?.row.left === false;
+    const isWanted = (row.agent === undefined ? world.get(members, node) : world.get(agents, node))?.row.left === false;
     if (!isWanted || row.state === "running") return null;
     // While other places are tried, nothing is known yet.
     if (!row.held) return waits(row) ? "unknown" : null;

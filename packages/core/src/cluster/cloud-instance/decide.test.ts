@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { isRejection, type Command } from "../../kernel/command.ts";
 import { clusterId, firstMembers, memberOf, operator, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
 import { actorOf, story } from "../../testing/rules-stories.ts";
-import type { InstanceRow } from "./state.ts";
+import { instances, type InstanceRow } from "./state.ts";
 import { instanceTransitions, mayLive } from "./transitions.ts";
 
 const n1 = memberOf("n1");
@@ -19,7 +19,7 @@ function inCloud(): RulesBench {
     b.try({ type: "AdoptInstance", id: name, attempt: 1, zone: "a", size: "s", instance: `i-${name}`, address });
   return b;
 }
-const rowOf = (b: RulesBench, node: string): InstanceRow | undefined => b.world.get<InstanceRow>("instance", node)?.row;
+const rowOf = (b: RulesBench, node: string): InstanceRow | undefined => b.world.get(instances, node)?.row;
 const about = (id: string, attempt: number) => ({
   want: (zone = "a"): Command => ({ type: "WantInstance", id, attempt, zone, size: "s", spec: "d", why: "joining" }),
   record: (step: string, instance = "i-4"): Command => ({

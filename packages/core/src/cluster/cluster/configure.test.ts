@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
 import { InstanceWanted } from "../cloud-instance/events.ts";
 import { clusterId, firstMembers, memberOf, operator, RulesBench } from "../../testing/rules-bench.ts";
-import type { ClusterRow } from "./state.ts";
+import { clusters } from "./state.ts";
 
 const fixture = (name: string): string =>
   readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters", name), "utf8");
@@ -32,7 +32,7 @@ const configure = (text: string, replaces = 0) => ({
   configuration: stored(text),
   replaces,
 });
-const rowOf = (bench: RulesBench) => bench.world.get<ClusterRow>("cluster", "production")?.row;
+const rowOf = (bench: RulesBench) => bench.world.get(clusters, "production")?.row;
 
 describe("a changed cluster file", () => {
   it("becomes the row's configuration, once", () => {

@@ -2,12 +2,14 @@ import { describe, expect, it } from "vitest";
 import type { Command, Rejection } from "../../kernel/command.ts";
 import { registry } from "../../registry.ts";
 import { clusterId, firstMembers, initialise, memberOf, operator, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
+import { settings } from "../setting/state.ts";
+import { byName } from "../../kernel/world.ts";
 import type { ScaleAnswer } from "./decide.ts";
-import type { ClusterRow } from "./state.ts";
+import { clusters, type ClusterRow } from "./state.ts";
 
 const n1 = memberOf("n1");
 const row = (b: RulesBench): ClusterRow => {
-  const found = b.world.get<ClusterRow>("cluster", "home")?.row;
+  const found = b.world.get(clusters, "home")?.row;
   if (found === undefined) throw new Error("there is no cluster");
   return found;
 };
@@ -34,8 +36,8 @@ describe("initialising a cluster", () => {
       checkpoint: null,
       leader: null,
     });
-    expect(b.world.get("setting", "cpu_warning")?.row).toMatchObject({ value: 0.75 });
-    expect(b.world.count("setting")).toBe(6);
+    expect(b.world.get(settings, "cpu_warning")?.row).toMatchObject({ value: 0.75 });
+    expect(b.world.count(settings)).toBe(6);
     expect(firstMembers(3).map(({ name }) => b.node(name).duty)).toEqual(["joining", "joining", "joining"]);
   });
 
@@ -44,7 +46,7 @@ describe("initialising a cluster", () => {
     expect(b.outcome(initialise(3))).toEqual([]);
     expect(b.outcome({ ...initialise(3), clusterId: "cd".repeat(16) })).toBe("conflict");
     expect(b.outcome({ ...initialise(3), id: "other" })).toBe("conflict");
-    expect(b.world.count("cluster")).toBe(1);
+    expect(b.world.count(clusters)).toBe(1);
   });
 
   it("needs as many members as its size, each its own", () => {
@@ -101,7 +103,7 @@ describe("scaling a cluster", () => {
     const b = readyCluster(5);
     expect(b.outcome({ type: "ScaleCluster", id: "home", size: 3 })).toEqual(["ClusterScaled"]);
     expect(scale(b, 3)).toMatchObject({ surplus: 2, expected: [] });
-    expect(b.world.count("node")).toBe(5);
+    expect(b.world.count(byName("node"))).toBe(5);
     expect(row(b).size).toBe(3);
   });
 

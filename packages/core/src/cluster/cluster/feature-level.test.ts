@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { clusterId, memberOf, RulesBench } from "../../testing/rules-bench.ts";
 import { ClusterInitialised } from "./events.ts";
 import { featureLevel, levelToRaise } from "./feature-level.ts";
-import type { ClusterRow } from "./state.ts";
+import { clusters } from "./state.ts";
 
 const n1 = memberOf("n1");
 const reads = (levels: Readonly<Record<number, number>>) =>
@@ -33,7 +33,7 @@ describe("raising a cluster's feature level", () => {
     bench.world.apply([ClusterInitialised.of("home", made)]);
     return bench;
   };
-  const levelOf = (bench: ReturnType<typeof old>) => bench.world.get<ClusterRow>("cluster", "home")?.row.featureLevel;
+  const levelOf = (bench: ReturnType<typeof old>) => bench.world.get(clusters, "home")?.row.featureLevel;
 
   it("is an event, once", () => {
     const bench = old();

@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { isRejection, type Decision } from "../../kernel/command.ts";
-import type { NodeRow } from "../member/state.ts";
+import { members, type NodeRow } from "../member/state.ts";
 import { registry } from "../../registry.ts";
 import { clusterId, initialise, memberOf, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
+import { byName } from "../../kernel/world.ts";
 import { decideRecover, freshMember, type Recovering } from "./recover.ts";
 import { ClusterConfigured } from "./events.ts";
 import { recoveriesMax, theCluster, type ClusterRow } from "./state.ts";
@@ -22,7 +23,7 @@ function recover(b: RulesBench, old: number, more: Partial<Recovering> = {}): De
 }
 
 const row = (b: RulesBench): ClusterRow => theCluster(b.world)?.row as ClusterRow;
-const nodes = (b: RulesBench): readonly NodeRow[] => [...b.world.all<NodeRow>("node")].map((stored) => stored.row);
+const nodes = (b: RulesBench): readonly NodeRow[] => [...b.world.all(members)].map((stored) => stored.row);
 
 /** n1 on duty, n2 draining, n3 on its way out, n4 expected, n5 has left. */
 function busyCluster(): RulesBench {
@@ -41,7 +42,7 @@ describe("a cluster that goes on from one disk", () => {
     const b = readyCluster(3);
     b.try({ type: "SetSetting", id: "app/x", value: 7 });
     const before = row(b);
-    const settings = [...b.world.all("setting")];
+    const settings = [...b.world.all(byName("setting"))];
     recover(b, 2);
     expect(row(b)).toEqual({
       ...before,
@@ -52,7 +53,7 @@ describe("a cluster that goes on from one disk", () => {
       recoveries: [{ clusterId, node: "n2", upTo: 40, chain: "a".repeat(64) }],
     });
     expect(b.node("n2")).toMatchObject({ member: 4, duty: "on-duty", left: false, retired: [{ member: 2, why: "recovered" }] });
-    expect([...b.world.all("setting")]).toEqual(settings);
+    expect([...b.world.all(byName("setting"))]).toEqual(settings);
   });
 
   it("goes by its member's own file until it is configured again", () => {

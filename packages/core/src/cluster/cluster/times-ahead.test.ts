@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { isRejection } from "../../kernel/command.ts";
 import { memberOf, readyCluster } from "../../testing/rules-bench.ts";
-import { aheadMax, type ClusterRow } from "./state.ts";
+import { aheadMax, clusters } from "./state.ts";
 import { decideTimesAhead } from "./times-ahead.ts";
 
 describe("times in the log that are ahead of the clock", () => {
@@ -14,7 +14,7 @@ describe("times in the log that are ahead of the clock", () => {
       world.apply(decided.events, { at, actor });
       return decided.events.map(({ type }) => type);
     };
-    const row = () => world.get<ClusterRow>("cluster", "home")?.row;
+    const row = () => world.get(clusters, "home")?.row;
     expect(say(5_000, 4_500)).toEqual([]);
     expect(row()).not.toHaveProperty("timesAhead");
     expect(say(3_600_000, 1_000)).toEqual(["LogTimeAhead"]);

@@ -2,6 +2,7 @@
 import { agents } from "../agent/state.ts";
 import { tokens } from "../agent-token/state.ts";
 import type { Controller } from "../../kernel/controller.ts";
+import { byName } from "../../kernel/world.ts";
 import { BeginGeneration, SettleGeneration } from "./commands.ts";
 import { currentGeneration, generationId, generations, unreported } from "./state.ts";
 
@@ -12,7 +13,8 @@ export const generationController: Controller = {
   watches,
   reconcile: (world) => {
     const row = currentGeneration(world);
-    if (row === undefined) return watches.some((noun) => world.count(noun) > 0) ? [BeginGeneration.of(generationId, {})] : [];
+    if (row === undefined)
+      return watches.some((noun) => world.count(byName(noun)) > 0) ? [BeginGeneration.of(generationId, {})] : [];
     return !row.settled && unreported(world, row.generation) === 0 ? [SettleGeneration.of(generationId, {})] : [];
   },
 };

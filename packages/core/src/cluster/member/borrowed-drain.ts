@@ -1,18 +1,18 @@
 /** Reboots and the work on machines drain a node for their own purpose, and end that drain themselves. A restore does neither for them. */
 import type { World } from "../../kernel/world.ts";
+import { nodeReboots } from "../../maintenance/reboot/state.ts";
+import { machines } from "../../metal/machine/state.ts";
 
 /** The reasons that reboot/steps.ts and machine/its-node.ts give. They are stored in backups. */
 export const isRebootDrain = (reason: string): boolean => /^reboot [0-9a-f]{8}$/.test(reason);
 export const isMachineDrain = (reason: string): boolean => /^(?:[a-z]+ of machine \S+|machine \S+ failed)$/.test(reason);
 
-/** Why a restore leaves this drained node as it is, or null. The tables are given by name, because they build on nodes. */
+/** Why a restore leaves this drained node as it is, or null. */
 export function drainObstacle(world: World | undefined, node: string, isWantedOnDuty: boolean): string | null {
   const then = isWantedOnDuty ? `afterwards: aether node undrain ${node}` : `afterwards: aether node drain ${node}`;
-  const part = world?.get<{ readonly reboot: string; readonly state: string }>("node-reboot", node)?.row;
+  const part = world?.get(nodeReboots, node)?.row;
   if (part !== undefined && ["draining", "rebooting", "booted"].includes(part.state))
     return `reboot ${part.reboot} has it drained; ${then}`;
-  const machine = world
-    ?.by<{ readonly request: unknown; readonly phase: string }>("machine", "node", node)
-    .find(({ row }) => row.request !== null || row.phase === "failed");
+  const machine = world?.by(machines, "node", node).find(({ row }) => row.request !== null || row.phase === "failed");
   return machine === undefined ? null : `work on machine ${machine.id} has it drained; ${then}`;
 }

@@ -3,6 +3,7 @@ import { theCluster } from "../cluster/state.ts";
 import { post, type Condition, type Finding } from "../../kernel/condition.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
 import type { World } from "../../kernel/world.ts";
+import { nodeReboots } from "../../maintenance/reboot/state.ts";
 import { mayVote } from "./quorum.ts";
 import { hasJoined, joinedMembers, type NodeRow } from "./state.ts";
 
@@ -21,8 +22,7 @@ export const memberDown: Condition<NodeRow> = {
 };
 
 /** The reboot has a deadline, at which this ends. */
-const isRebooting = (world: World, name: string): boolean =>
-  world.get<{ state: string }>("node-reboot", name)?.row.state === "rebooting";
+const isRebooting = (world: World, name: string): boolean => world.get(nodeReboots, name)?.row.state === "rebooting";
 
 const clusterId = (world: World): readonly string[] => [theCluster(world)?.id ?? ""];
 

@@ -4,6 +4,8 @@ import { describe, expect, it } from "vitest";
 import type { Command } from "../../kernel/command.ts";
 import { makePlainWorld, type PlainWorld } from "../../kernel/plain-world.ts";
 import { registry } from "../../registry.ts";
+import { clusters } from "../cluster/state.ts";
+import { byName } from "../../kernel/world.ts";
 import { emptyMemory, judgeSilence, reconcile, type Action, type Memory, type MembershipFacts } from "./controller.ts";
 import type { NodeRow } from "./state.ts";
 
@@ -42,7 +44,7 @@ class Model {
   }
 
   rows(): readonly NodeRow[] {
-    return [...this.world.all<NodeRow>("node")].map(({ row }) => row);
+    return [...this.world.all<NodeRow>(byName("node"))].map(({ row }) => row);
   }
 
   /** A refusal is an answer like any other here. */
@@ -139,7 +141,7 @@ describe("the membership follows the rows", () => {
   it("admits the first voters, records its leader, and is then silent", () => {
     const m = new Model(3);
     expect(m.rows().map(({ duty, contact }) => `${duty} ${contact}`)).toEqual(Array(3).fill("on-duty reachable"));
-    expect(m.world.get("cluster", "c")?.row).toMatchObject({ leader: { node: "n1", member: 1, term: 2 } });
+    expect(m.world.get(clusters, "c")?.row).toMatchObject({ leader: { node: "n1", member: 1, term: 2 } });
     expect(m.look()).toEqual([]);
   });
 
@@ -155,7 +157,7 @@ describe("the membership follows the rows", () => {
     m.start(4);
     m.settle();
     expect(m.changes).toEqual(["addLearner 4", "addVoter 4"]);
-    expect(m.world.get<NodeRow>("node", "n4")?.row.duty).toBe("on-duty");
+    expect(m.world.get<NodeRow>(byName("node"), "n4")?.row.duty).toBe("on-duty");
   });
 
   it("promotes no learner in its first round, nor one that lags behind", () => {
@@ -190,14 +192,14 @@ describe("the membership follows the rows", () => {
     m.ask({ type: "DrainNode", id: "n1" });
     m.settle();
     expect(m.leader).toBe(2);
-    expect(m.world.get<NodeRow>("node", "n1")?.row.duty).toBe("decommissioned");
+    expect(m.world.get<NodeRow>(byName("node"), "n1")?.row.duty).toBe("decommissioned");
     expect(m.voters).toContain(1);
     m.lead(1);
     m.ask({ type: "ShutDownNode", id: "n1" });
     m.settle();
     expect(m.leader).not.toBe(1);
     expect(sorted(m.voters)).toEqual([2, 3]);
-    expect(m.world.get<NodeRow>("node", "n1")?.row.left).toBe(true);
+    expect(m.world.get<NodeRow>(byName("node"), "n1")?.row.left).toBe(true);
   });
 
   it("lets a leader go whose node was taken over under another number", () => {
@@ -262,10 +264,10 @@ describe("contact", () => {
     const m = new Model(3);
     m.up.delete(2);
     m.settle();
-    expect(m.world.get<NodeRow>("node", "n2")?.row).toMatchObject({ duty: "on-duty", contact: "lost" });
+    expect(m.world.get<NodeRow>(byName("node"), "n2")?.row).toMatchObject({ duty: "on-duty", contact: "lost" });
     m.up.add(2);
     m.settle();
-    expect(m.world.get<NodeRow>("node", "n2")?.row).toMatchObject({ duty: "on-duty", contact: "reachable" });
+    expect(m.world.get<NodeRow>(byName("node"), "n2")?.row).toMatchObject({ duty: "on-duty", contact: "reachable" });
   });
 });
 

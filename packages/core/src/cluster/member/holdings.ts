@@ -1,19 +1,22 @@
-/** What a node's removal would put at risk. The tables are given by name, because their nouns build on nodes. */
+/** What a node's removal would put at risk. */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
+import { agents } from "../agent/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { placements } from "../../workloads/placement/state.ts";
 
 /** Its own, and its replicas of those whose primary is silent. */
 export function volumesOn(world: World, node: string): readonly string[] {
-  if (world.count("volume") === 0) return [];
-  const orphans = world.by("volume", "copied", node).filter(({ row }) => {
-    const primary = world.get("agent", (row as { node: string }).node)?.row as { contact: string; left: boolean } | undefined;
+  if (world.count(volumes) === 0) return [];
+  const orphans = world.by(volumes, "copied", node).filter(({ row }) => {
+    const primary = world.get(agents, row.node)?.row;
     return primary?.contact !== "reachable" || primary.left;
   });
-  return [...world.by("volume", "kept", node), ...orphans].map(({ id }) => id);
+  return [...world.by(volumes, "kept", node), ...orphans].map(({ id }) => id);
 }
 
 /** Whether it has an instance that must not start elsewhere while it may still run here. */
-export const hasSingleton = (world: World, node: string): boolean => world.countBy("placement", "exclusive", node) > 0;
+export const hasSingleton = (world: World, node: string): boolean => world.countBy(placements, "exclusive", node) > 0;
 
 /** Why a node with these volumes is removed only by force, or null. */
 export function volumeRefusal(node: string, [first, ...more]: readonly string[]): Rejection | null {
@@ -34,6 +37,6 @@ export const singletonRefusal = (node: string): Rejection =>
 
 /** Why scaling down does not remove this node, or null. */
 export function stayRefusal(world: World, node: string): Rejection | null {
-  if (world.countBy("placement", "staying", node) === 0) return null;
+  if (world.countBy(placements, "staying", node) === 0) return null;
   return reject("conflict", `${node} runs a workload that stays there`, `to give that node up, first: aether node drain ${node}`);
 }

@@ -3,11 +3,11 @@ import { isRejection, type Command } from "../../kernel/command.ts";
 import { featureLevel } from "../cluster/feature-level.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import { makeRegistry } from "../../kernel/registry.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { memberOf, operator, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { decideStage, restorationsMax } from "./decide.ts";
-import type { RestorationPartRow, RestorationRow } from "./state.ts";
+import { restorationParts, restorations, type RestorationRow } from "./state.ts";
 import type { DesiredThing } from "./desired-thing.ts";
 
 const source = { commit: "0a1b2c3d", index: 12, at: 1_000 };
@@ -33,12 +33,13 @@ const drained = { duty: "drained", reason: "fan" };
 
 const settings = (world: World): Record<string, unknown> =>
   Object.fromEntries(
-    [...world.all<{ value: unknown }>("setting")].filter(({ id }) => id.startsWith("app/")).map(({ id, row }) => [id, row.value]),
+    [...world.all<{ value: unknown }>(byName("setting"))]
+      .filter(({ id }) => id.startsWith("app/"))
+      .map(({ id, row }) => [id, row.value]),
   );
-const versionOf = (bench: RulesBench, noun: string, id: string): number => bench.world.get(noun, id)?.version ?? 0;
-const partsOf = (bench: RulesBench): string[] => [...bench.world.all("restoration-part")].map(({ id }) => id);
-const row = (bench: RulesBench, id: string): RestorationRow | undefined =>
-  bench.world.get<RestorationRow>("restoration", id)?.row;
+const versionOf = (bench: RulesBench, noun: string, id: string): number => bench.world.get(byName(noun), id)?.version ?? 0;
+const partsOf = (bench: RulesBench): string[] => [...bench.world.all(restorationParts)].map(({ id }) => id);
+const row = (bench: RulesBench, id: string): RestorationRow | undefined => bench.world.get(restorations, id)?.row;
 
 /** app/a 1, app/b 2. */
 const arranged = (): RulesBench => {
@@ -61,7 +62,7 @@ describe("a restoration", () => {
       answer: { things: 3, appliedAt: null },
     });
     expect(settings(bench.world)).toEqual({ "app/a": 9, "app/c": 3 });
-    expect(bench.world.get("setting", "app/a")).toMatchObject({ version: 2, index: bench.world.index });
+    expect(bench.world.get(byName("setting"), "app/a")).toMatchObject({ version: 2, index: bench.world.index });
     expect(partsOf(bench)).toEqual([]);
     // in the order of the parts, whatever the order in which they came
     const [second, first] = [bench.world.index - 2, bench.world.index - 1];
@@ -181,7 +182,7 @@ describe("a restoration", () => {
   it("is remembered while it is one of the newest", () => {
     const bench = arranged();
     for (let n = 1; n <= restorationsMax + 5; n++) bench.try(begin(`r${n}`, 1, 1));
-    expect(bench.world.count("restoration")).toBe(restorationsMax);
+    expect(bench.world.count(restorations)).toBe(restorationsMax);
     expect(row(bench, "r5")).toBeUndefined();
     expect([row(bench, "r6")?.state, row(bench, `r${restorationsMax + 5}`)?.state]).toEqual(["dropped", "staging"]);
   });
@@ -190,7 +191,7 @@ describe("a restoration", () => {
     const bench = arranged();
     bench.try(begin("r1", 1, 1));
     bench.try(stage("r1", 1, wanted("app/a", 1, 9)));
-    const part = bench.world.get<RestorationPartRow>("restoration-part", "r1/1")?.row;
+    const part = bench.world.get(restorationParts, "r1/1")?.row;
     const { type, ...applied } = { type: "RestoreApplied", v: 1, id: "r1", things: 1, events: 1, entries: [1] };
     const noun = registry.noun("restoration");
     const expanded = [...(noun?.expand?.({ type, ...applied }, bench.world) ?? [])];

@@ -4,7 +4,7 @@ import { reject, type CommandType, type Decision, type Rejection } from "../../k
 import type { DomainEvent } from "../../kernel/event.ts";
 import { jsonEqual } from "../../kernel/json.ts";
 import { asWritten, type Registry } from "../../kernel/registry.ts";
-import type { Stored, World } from "../../kernel/world.ts";
+import { byName, type Stored, type World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import type { DesiredThing } from "./desired-thing.ts";
@@ -75,7 +75,7 @@ export function decideStage(registry: Registry, world: World, command: typeof co
 }
 
 function positionOf(world: World, { noun, id }: Pick<ChangingThing, "noun" | "id">): Pick<ChangingThing, "version" | "index"> {
-  const { version = 0, index = 0 } = world.get(noun, id) ?? {};
+  const { version = 0, index = 0 } = world.get(byName(noun), id) ?? {};
   return { version, index };
 }
 
@@ -89,7 +89,7 @@ function factsOf(
   const isAbsent = desired.absent === true;
   if (isAbsent === Object.hasOwn(desired, "wanted"))
     return reject("invalid", `${noun} ${id} is either wanted or absent`, "give one of both");
-  const stored = world.get(noun, id);
+  const stored = world.get(byName(noun), id);
   const thing = { noun, id, version, index: desired.index ?? stored?.index ?? 0, ...(isAbsent && { absent: true as const }) };
   const changed = staleness(thing, stored);
   if (changed !== null) return changed;
@@ -132,7 +132,7 @@ export function decideApply(registry: Registry, world: World, { id, overrides }:
     const byThing = overrides && Map.groupBy(there.row.events, (event) => `${registry.nounOf(event.type)?.name}/${event.id}`);
     for (const planned of there.row.things) {
       const thing = byThing ? overridden(registry, world, planned, byThing.get(`${planned.noun}/${planned.id}`) ?? []) : planned;
-      const refused = after.begin(thing) ? staleness(thing, world.get(thing.noun, thing.id)) : twice(thing);
+      const refused = after.begin(thing) ? staleness(thing, world.get(byName(thing.noun), thing.id)) : twice(thing);
       if (refused !== null) return refused;
       seen++;
     }
@@ -152,7 +152,7 @@ export function decideApply(registry: Registry, world: World, { id, overrides }:
  * they leave. A field that they do not set keeps what was written, as if that write had come after the restore.
  */
 function overridden(registry: Registry, world: World, thing: ChangingThing, staged: readonly DomainEvent[]): ChangingThing {
-  const [stored, codec] = [world.get(thing.noun, thing.id), registry.noun(thing.noun)?.backup];
+  const [stored, codec] = [world.get(byName(thing.noun), thing.id), registry.noun(thing.noun)?.backup];
   if (codec === undefined || staleness(thing, stored) === null) return thing;
   const [current, after] = [{ ...thing, ...positionOf(world, thing) }, new PlannedWorld(registry, world)];
   if (staged.length === 0) return current;

@@ -2,7 +2,7 @@
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import { IndexLayer } from "../../kernel/index-layer.ts";
 import type { Registry } from "../../kernel/registry.ts";
-import { tableName, type Due, type Stored, type Sums, type Table, type World } from "../../kernel/world.ts";
+import { tableName, byName, type Due, type Stored, type Sums, type Table, type World } from "../../kernel/world.ts";
 
 /** A thing that a plan changes, of the version and index of the row that the plan was made of; both 0: it was not there. */
 export interface ChangingThing {
@@ -65,7 +65,7 @@ export class PlannedWorld implements World {
 
   get<R = unknown>(table: Table<R> | string, id: string): Stored<R> | undefined {
     const noun = tableName(table);
-    let stored = this.#before.get(noun, id);
+    let stored = this.#before.get(byName(noun), id);
     const change = this.#changes.get(noun)?.get(id);
     if ((stored?.index ?? 0) !== change?.index) return stored as Stored<R> | undefined;
     for (const event of change.events) stored = this.#after(stored, event);

@@ -5,6 +5,7 @@ import { registry } from "../../registry.ts";
 import { readyCluster, RulesBench } from "../../testing/rules-bench.ts";
 import { settingsBytesMax, settingsMax } from "./decide.ts";
 import { thresholds } from "./thresholds.ts";
+import { settings } from "./state.ts";
 
 const set = (id: string, value: unknown, more: object = {}) => ({ type: "SetSetting", id, value, ...more });
 const remove = (id: string) => ({ type: "RemoveSetting", id });
@@ -14,11 +15,11 @@ describe("settings", () => {
     const b = new RulesBench();
     for (const value of [0, "", false, null, [1, [2]], { a: { b: null } }]) {
       expect(b.outcome(set("app/theme.main-1", value))).toEqual(["SettingChanged"]);
-      expect(b.world.get("setting", "app/theme.main-1")?.row).toEqual({ value, description: "" });
+      expect(b.world.get(settings, "app/theme.main-1")?.row).toEqual({ value, description: "" });
     }
     b.try(set("k", 1, { description: "how many" }));
     b.try(set("k", 2));
-    expect(b.world.get("setting", "k")).toMatchObject({ version: 2, row: { value: 2, description: "how many" } });
+    expect(b.world.get(settings, "k")).toMatchObject({ version: 2, row: { value: 2, description: "how many" } });
   });
 
   it("that are set to what they are change nothing, whatever the order of keys", () => {
@@ -34,7 +35,7 @@ describe("settings", () => {
     b.try(set("k", 1));
     expect(b.outcome(remove("k"))).toEqual(["SettingRemoved"]);
     expect(b.outcome(remove("k"))).toBe("not_found");
-    expect(b.world.get("setting", "k")).toBeUndefined();
+    expect(b.world.get(settings, "k")).toBeUndefined();
   });
 
   it("are refused with every field that is wrong", () => {
@@ -109,7 +110,7 @@ describe("known thresholds", () => {
     for (const { key, default: value, partner, level } of thresholds) {
       const other = thresholds.find((threshold) => threshold.key === partner)?.default ?? Number.NaN;
       expect(level === "warning" ? value < other : value > other).toBe(true);
-      expect(b.world.get("setting", key)?.row).toMatchObject({
+      expect(b.world.get(settings, key)?.row).toMatchObject({
         value,
         description: expect.stringContaining("Share of ") as unknown,
       });

@@ -4,6 +4,7 @@ import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../member/state.ts";
+import { nodeReboots } from "../../maintenance/reboot/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { upgradeOf, type UpgradeRow } from "./state.ts";
@@ -16,7 +17,7 @@ export function decideStart(world: World, { id, to, back }: typeof commands.Star
   const row = upgradeOf(world, id);
   if (row?.state === "running" && row.to === to) return nothing;
   // By the table's name, because reboots build on upgrades.
-  const rebooting = [...world.all(members)].find((member) => world.countBy("node-reboot", "down", member.id) > 0);
+  const rebooting = [...world.all(members)].find((member) => world.countBy(nodeReboots, "down", member.id) > 0);
   return rebooting === undefined
     ? { events: [events.UpgradeStarted.of(id, { to, back })] }
     : reject("conflict", `member ${rebooting.id} is rebooting`, "wait for it: aether reboot show --watch");

@@ -4,6 +4,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { routings } from "../routing/state.ts";
 import { agentRefusal, clusterRefusal, routingNeeds } from "./abilities.ts";
 import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
 import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
@@ -65,7 +66,7 @@ function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejec
   const flags = level6Flags(settings).join(" and ");
   const needing = (need: string): string | undefined =>
     world
-      .by("routing", "needs", need)
+      .by(routings, "needs", need)
       .map((routing) => routing.id)
       .toSorted()[0];
   const [newer, http2] = [needing(routingNeeds.level6), needing(routingNeeds.haproxy)];
@@ -90,7 +91,7 @@ function unfitSettings(
 ): Rejection | undefined {
   if (httpPort === httpsPort) return reject("invalid", `HTTP and HTTPS cannot share port ${httpPort}`, "choose two ports");
   // By name: routings read entrances, and two folders do not import each other.
-  const taken = [httpPort, httpsPort].find((port) => world.countBy("routing", "port", String(port)) > 0);
+  const taken = [httpPort, httpsPort].find((port) => world.countBy(routings, "port", String(port)) > 0);
   if (taken !== undefined) return reject("conflict", `a TCP route has port ${taken}`, "see: aether ingress route list");
   if (virtual === undefined) return undefined;
   if (address !== "0.0.0.0" && address !== "::")

@@ -8,6 +8,7 @@ import { defaultSettings } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { SetRouting } from "./commands.ts";
 import { entrancesBehind, isConfirmed, isDrained } from "./confirmation.ts";
 import { planOf } from "./plan.ts";
@@ -84,10 +85,7 @@ describe("an old instance", () => {
     hello("e2", "next");
     confirm("e2", 2, [], "next");
     expect(drained()).toBe(false);
-    bench.try(
-      { type: "CompleteHandover", id: "e2", since: bench.world.get<{ handover: number }>("agent", "e2")?.row.handover },
-      leader,
-    );
+    bench.try({ type: "CompleteHandover", id: "e2", since: bench.world.get(agents, "e2")?.row.handover }, leader);
     expect(drained()).toBe(true);
     confirm("e2", 2, [], "boot");
     expect(drained()).toBe(false);

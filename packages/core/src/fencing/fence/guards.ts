@@ -11,15 +11,17 @@ import { joinedMembers, members } from "../../cluster/member/state.ts";
 import type { Duty } from "../../cluster/member/transitions.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { poolAmong, poolOf, rulesOf, selectingPools } from "../../workloads/pool/state.ts";
+import { nodeReboots } from "../../maintenance/reboot/state.ts";
+import { powers } from "../power/state.ts";
 import type { Cause } from "./events.ts";
 import { isFencedOff, isProven, type FenceRow } from "./state.ts";
 
 type Held = FenceRow["hold"];
 
-/** By `node power` or `node reboot`. The tables are given by name, because those nouns build on this one. */
+/** By `node power` or `node reboot`. */
 export const isGoingDown = (world: World, node: string): boolean =>
-  world.countBy("power", "down", node) > 0 || world.countBy("node-reboot", "down", node) > 0;
-const isBooting = (world: World, node: string): boolean => world.countBy("power", "booting", node) > 0;
+  world.countBy(powers, "down", node) > 0 || world.countBy(nodeReboots, "down", node) > 0;
+const isBooting = (world: World, node: string): boolean => world.countBy(powers, "booting", node) > 0;
 
 /** Why the quorum cannot spare this node, by what the rows show; null when it can, or the node is no member. */
 export function quorumShortfall(world: World, node: string, absence: Absence): string | null {

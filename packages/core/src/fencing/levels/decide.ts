@@ -2,6 +2,7 @@ import { agents, standingOf } from "../../cluster/agent/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import { LockFencing, SetFenceLevels, UnlockFencing } from "./commands.ts";
 import { FencingRemoved, FencingSet, type Fencing } from "./events.ts";
 import { addressesOf, type Level } from "./levels.ts";
@@ -40,7 +41,7 @@ function sharedSwitch(world: World, node: string, levels: readonly Level[]): Rej
 function usesLevels(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
   if (!isSwitchable(world, node) || declaredLevels(world, node) === null) return false;
-  return agent === undefined || standingOf(agent) === "active" || world.countBy("placement", "node", node) > 0;
+  return agent === undefined || standingOf(agent) === "active" || world.countBy(placements, "node", node) > 0;
 }
 
 function change(world: World, id: string, changes: Partial<Fencing>): Decision {

@@ -6,6 +6,8 @@ import { instances } from "../../cluster/cloud-instance/state.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
+import { machines } from "../../metal/machine/state.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import type { Fencing, FencingEvent } from "./events.ts";
 import { addressesOf, type Level } from "./levels.ts";
 
@@ -23,23 +25,21 @@ export const evolveFencing = (_row: Fencing | undefined, event: FencingEvent): F
 export const isNode = (world: World, node: string): boolean =>
   world.get(agents, node) !== undefined || world.get(members, node) !== undefined;
 
-/** A machine has switches before it has a node. Its table is given by name, because that noun builds on this one. */
+/** A machine has switches before it has a node. */
 export const isSwitchable = (world: World, name: string): boolean =>
-  isNode(world, name) || world.get("machine", name) !== undefined;
-
-type MachineOfNode = { readonly assignment: { readonly node: string } | null; readonly agentKey: string | null };
+  isNode(world, name) || world.get(machines, name) !== undefined;
 
 /** The node that runs on the machine, under another name. */
 export function nodeOfMachine(world: World, machine: string): string | undefined {
-  const { assignment, agentKey = null } = world.get<MachineOfNode>("machine", machine)?.row ?? {};
+  const { assignment, agentKey = null } = world.get(machines, machine)?.row ?? {};
   const node = assignment?.node ?? machine;
   return node !== machine && agentKey !== null && agentKey === keyOf(world, node) ? node : undefined;
 }
 
 export const machineOfNode = (world: World, node: string): string | undefined =>
-  world.count("machine") === 0
+  world.count(machines) === 0
     ? undefined
-    : world.by("machine", "node", node).find(({ id }) => nodeOfMachine(world, id) === node)?.id;
+    : world.by(machines, "node", node).find(({ id }) => nodeOfMachine(world, id) === node)?.id;
 
 export const keyOf = (world: World, node: string): string | null => world.get(agents, node)?.row.key ?? null;
 
@@ -70,6 +70,6 @@ export function isProvided(world: World, node: string): boolean {
   if (machine.agent !== undefined) return agent?.token === tokenIdOf(machine.agent.hash);
   if (member === undefined) return false;
   // An operator can join any box under a member's name.
-  const mayWork = agent !== undefined && (standingOf(agent) === "active" || world.countBy("placement", "node", node) > 0);
+  const mayWork = agent !== undefined && (standingOf(agent) === "active" || world.countBy(placements, "node", node) > 0);
   return !mayWork || agent.address === parseAddress(machine.address ?? member.address ?? "")?.host;
 }

@@ -7,6 +7,7 @@ import { loginActorRefusal } from "../operator/decide.ts";
 import { loginName } from "../../kernel/person.ts";
 import { revokeTokensOf } from "../operator/tokens.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { tenants } from "../../workloads/tenant/state.ts";
 import { EndLogins, ForgetLogins, RecordLogin, RemoveOidcProvider, SetOidcProvider } from "./commands.ts";
 import { LoggedIn, LoginsEnded, LoginsForgotten, OidcProviderRemoved, OidcProviderSet } from "./events.ts";
 import { isSameGrant } from "./grants.ts";
@@ -23,7 +24,7 @@ export const oidcRules = [
     if (provider.clientSecret !== undefined && (theCluster(world)?.row.featureLevel ?? 1) < 6)
       return reject("feature_level", "a client secret needs feature level 6", "see: aether cluster upgrade --help");
     const missing = provider.grants.find(
-      ({ tenant }) => tenant !== undefined && world.get("tenant", tenant) === undefined,
+      ({ tenant }) => tenant !== undefined && world.get(tenants, tenant) === undefined,
     )?.tenant;
     if (missing !== undefined)
       return reject("not_found", `there is no tenant ${missing}`, `to create it: aether tenant set ${missing}`);

@@ -6,6 +6,7 @@ import { clusterId, readyCluster, type RulesBench } from "../../testing/rules-be
 import { operatorsMax } from "./decide.ts";
 import { dayMs } from "../../kernel/person.ts";
 import { accessRefusal, allOperators, operatorOf } from "../../cluster/cluster/access.ts";
+import { operators } from "./state.ts";
 
 const add = { type: "AddOperator", id: "oncall", role: "operator" };
 const revoke = { type: "RevokeOperator", id: "oncall" };
@@ -75,7 +76,7 @@ describe("a person's access", () => {
   it("before a recovery does not count after it", () => {
     const bench = withOncall();
     bench.try(revoke);
-    const upTo = bench.world.get("operator", "oncall")?.index ?? 0;
+    const upTo = bench.world.get(operators, "oncall")?.index ?? 0;
     bench.world.apply([
       ClusterRecovered.of("home", {
         from: "n1",

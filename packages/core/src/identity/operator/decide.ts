@@ -2,6 +2,7 @@
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { tenants } from "../../workloads/tenant/state.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
 import { addLine, dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
@@ -80,10 +81,10 @@ export function loginActorRefusal({ actor }: DecideContext, act: string): Reject
   return reject("forbidden", `${actor.name} came by aether login, and may not ${act}`, "ask an operator who has an access file");
 }
 
-/** Tenants exist from feature level 3 on, so no earlier release meets such a name. Their folder imports this one. */
+/** Tenants exist from feature level 3 on, so no earlier release meets such a name. */
 function tenantRefusal(world: World, name: string): Rejection | null {
   const tenant = tenantOf({ name });
-  if (tenant === undefined || world.get("tenant", tenant) !== undefined) return null;
+  if (tenant === undefined || world.get(tenants, tenant) !== undefined) return null;
   return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
 }
 

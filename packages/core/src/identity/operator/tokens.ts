@@ -1,6 +1,10 @@
-/** The tokens that a person has made end with their access. Tables and events are given by name, because their folders import this one. */
+/** The tokens that a person has made end with their access. */
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { World } from "../../kernel/world.ts";
+import type { World, Table } from "../../kernel/world.ts";
+import { tokens } from "../../cluster/agent-token/state.ts";
+import { imageTokens as imageTokenTable } from "../../metal/image-token/state.ts";
+import { AgentTokenRevoked } from "../../cluster/agent-token/events.ts";
+import { ImageTokenRevoked } from "../../metal/image-token/events.ts";
 
 /** They must fit one entry, or whoever makes very many could not be revoked. Revoking again ends the next. */
 export const revokedTokensMax = 5_000;
@@ -15,17 +19,14 @@ export function revokeTokensOf(
   names: readonly string[],
   at: number,
 ): { readonly events: readonly DomainEvent[]; readonly answer: RevokedTokens } {
-  const made = (table: string) =>
-    [...new Set(names)].flatMap((name) => world.by<{ readonly expires: number }>(table, "creator", `operator:${name}`));
+  const made = <R>(table: Table<R, "creator">) =>
+    [...new Set(names)].flatMap((name) => world.by(table, "creator", `operator:${name}`));
   const ids = (rows: readonly { readonly id: string }[]) => rows.map(({ id }) => id).toSorted();
-  const agentTokens = ids(made("agent-token").filter(({ row }) => at < row.expires)).slice(0, revokedTokensMax);
+  const agentTokens = ids(made(tokens).filter(({ row }) => at < row.expires)).slice(0, revokedTokensMax);
   // An image reinstalls known machines also after its token has expired.
-  const imageTokens = ids(made("image-token")).slice(0, revokedTokensMax - agentTokens.length);
+  const imageTokens = ids(made(imageTokenTable)).slice(0, revokedTokensMax - agentTokens.length);
   return {
-    events: [
-      ...agentTokens.map((id) => ({ type: "AgentTokenRevoked", v: 1, id })),
-      ...imageTokens.map((id) => ({ type: "ImageTokenRevoked", v: 1, id })),
-    ],
+    events: [...agentTokens.map((id) => AgentTokenRevoked.of(id, {})), ...imageTokens.map((id) => ImageTokenRevoked.of(id, {}))],
     answer: { agentTokens, imageTokens },
   };
 }

@@ -16,6 +16,7 @@ import { memberOf, readyCluster } from "../../testing/rules-bench.ts";
 import { StartUpgrade } from "../../cluster/upgrade/commands.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { DeclareWorkload, StopWorkload } from "../../workloads/workload/commands.ts";
+import { byName } from "../../kernel/world.ts";
 import { reboot } from "./nouns.ts";
 import { nodeReboots, reboots } from "./state.ts";
 import { nodeRebootView, type RebootView } from "./view.ts";
@@ -271,7 +272,7 @@ describe.each(["a1", "n2"])("a restore and the reboot of %s", (node) => {
     registry.nouns.flatMap(({ name: noun, backup }) =>
       backup === undefined
         ? []
-        : [...bench.world.all(noun)].map((each) => ({ noun, id: each.id, wanted: backup.wanted(each.row) })),
+        : [...bench.world.all(byName(noun))].map((each) => ({ noun, id: each.id, wanted: backup.wanted(each.row) })),
     );
   const planOf = ({ bench }: Fleet, things: ReturnType<typeof backUp>) =>
     planRestore(registry, bench.world, things, chosenBy(registry, []));

@@ -4,6 +4,7 @@ import { matchRules } from "../objects/matching.ts";
 import { anInventory } from "../hardware/testing/inventories.ts";
 import { registry } from "../../registry.ts";
 import { readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
+import { byName } from "../../kernel/world.ts";
 import { planFleet } from "./plan.ts";
 import { addArtifact, applyText, fleetIn } from "./testing/files.ts";
 
@@ -28,8 +29,8 @@ function benchWith(text: string): RulesBench {
 
 /** Brings one object from the backup's world into the bench's. */
 function restore({ world }: RulesBench, backup: RulesBench, noun: string, id: string): void {
-  const [codec, row] = [registry.noun(noun)!.backup!, backup.world.get(noun, id)?.row];
-  world.apply(codec.restore(id, world.get(noun, id)?.row, row && codec.wanted(row)) as never);
+  const [codec, row] = [registry.noun(noun)!.backup!, backup.world.get(byName(noun), id)?.row];
+  world.apply(codec.restore(id, world.get(byName(noun), id)?.row, row && codec.wanted(row)) as never);
 }
 
 it.each([

@@ -1,7 +1,7 @@
 /** With automatic approval, whoever applied a rule or a fixed node has consented to wipes. This says when that must be given anew. */
 import { isPaused } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
 import { kinds, objectText, specIn, specsIn, type Fleet } from "./kinds.ts";
 import { profileOf } from "./references.ts";
 
@@ -30,7 +30,7 @@ export function newConsents(world: World, before: Fleet, after: Fleet): readonly
           (widened.has(spec.class) ||
             ("priority" in spec && spec.priority <= yielding) ||
             !isSameJson(spec, specIn(before, kind, name)) ||
-            isPaused(world.get<object>(kinds[kind].noun, name)?.row ?? {})),
+            isPaused(world.get<object>(byName(kinds[kind].noun), name)?.row ?? {})),
       )
       .map(([name, spec]) => ({ kind, name, coversData: spec.disksWithData === "wipe" })),
   );

@@ -6,7 +6,7 @@ import { diskPolicy, installProfile, network, nodeClass } from "../objects/objec
 import { hostDeployment, pool, servicePolicy } from "../objects/runtime.ts";
 import * as state from "../objects/state.ts";
 import { nodeName } from "../../kernel/grammar.ts";
-import type { Table, World } from "../../kernel/world.ts";
+import { byName, type Table, type World } from "../../kernel/world.ts";
 import { pools } from "../../workloads/pool/state.ts";
 
 const kindOf = <A>(table: Table<never>, value: Value<A>, max: number, doc: string, name = objectName) => ({
@@ -90,7 +90,7 @@ export const fleetFrom = (specsOf: (kind: Kind) => readonly (readonly [string, o
 export const specOfRow = ({ appliedBy: _appliedBy, ...spec }: { readonly appliedBy?: string }): object => spec;
 
 export const fleetOf = (world: World): Fleet =>
-  fleetFrom((kind) => Array.from(world.all<object>(kinds[kind].noun), ({ id, row }) => [id, specOfRow(row)] as const));
+  fleetFrom((kind) => Array.from(world.all<object>(byName(kinds[kind].noun)), ({ id, row }) => [id, specOfRow(row)] as const));
 
 /** "class worker". */
 export const objectText = (kind: Kind, name: string): string => `${kinds[kind].noun} ${name}`;

@@ -8,7 +8,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { foreignEvent } from "../../kernel/event.ts";
 import type { BackupCodec, Noun } from "../../kernel/noun.ts";
-import type { Table, World } from "../../kernel/world.ts";
+import { byName, type Table, type World } from "../../kernel/world.ts";
 import { consentText, newConsents } from "./consent.ts";
 import { eventOf, fleetRules } from "./decide.ts";
 import { fleetOf, kinds, specOfRow } from "./kinds.ts";
@@ -68,7 +68,10 @@ function backupOf(kind: OwnKind): BackupCodec {
     },
     check: (before, after, changed) => {
       if (changed.size === 0) return null;
-      const [fleet, removed] = [fleetOf(after), [...changed].filter((id) => after.get(kinds[kind].noun, id) === undefined)];
+      const [fleet, removed] = [
+        fleetOf(after),
+        [...changed].filter((id) => after.get(byName(kinds[kind].noun), id) === undefined),
+      ];
       const [fault] = [...removed.flatMap((id) => inUseFault(after, fleet, kind, id)), ...newFaults(fleetOf(before), fleet)];
       return fault === undefined
         ? wideningRefusal(before, after)
@@ -80,7 +83,7 @@ function backupOf(kind: OwnKind): BackupCodec {
 /** An object that the restore leaves alone keeps its consent. That must not come to cover other data. */
 function wideningRefusal(before: World, after: World): Rejection | null {
   const widened = newConsents(before, fleetOf(before), fleetOf(after)).find(
-    ({ kind, name, coversData }) => coversData && !state.isPaused(after.get<object>(kinds[kind].noun, name)?.row ?? {}),
+    ({ kind, name, coversData }) => coversData && !state.isPaused(after.get<object>(byName(kinds[kind].noun), name)?.row ?? {}),
   );
   return widened === undefined
     ? null

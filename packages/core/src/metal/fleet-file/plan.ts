@@ -6,7 +6,7 @@ import { artifacts } from "../../workloads/artifact/state.ts";
 import { faultIf, fileKeyOf, type Fault } from "../objects/keys.ts";
 import { unpinned, type System } from "../objects/objects.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
 import { poolAmong } from "../../workloads/pool/state.ts";
 import { consentText, newConsents, type Consent } from "./consent.ts";
 import { allKinds, fleetFrom, fleetOf, kinds, objectText, specIn, specsIn, type Fleet, type Kind } from "./kinds.ts";
@@ -57,7 +57,7 @@ export function planFleet(world: World, given: Fleet, prune: boolean): FleetPlan
   );
   const removed = changes.filter((change) => change.after === null);
   const versions = allKinds.map((kind) =>
-    specsIn(before, kind).map(([name]) => [name, world.get(kinds[kind].noun, name)?.index]),
+    specsIn(before, kind).map(([name]) => [name, world.get(byName(kinds[kind].noun), name)?.index]),
   );
   const warnings = [
     ...told(

@@ -5,7 +5,8 @@ import { reject } from "../../kernel/command.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
+import { machines as machineTable } from "../machine/state.ts";
 import { ApplyFleet, applyFields, planFields } from "./commands.ts";
 import { levelRefusal } from "./decide.ts";
 import { allKinds, Fleet, fleetOf, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
@@ -114,10 +115,10 @@ function declaredOf(world: World, kind: Kind): readonly Declared[] {
   const fleet = fleetOf(world);
   const users = Map.groupBy(referencesIn(fleet), ({ to }) => objectText(...to));
   return specsIn(fleet, kind).map(([name, spec]) => {
-    const { version = 0, at = 0, row = {} } = world.get<object>(kinds[kind].noun, name) ?? {};
+    const { version = 0, at = 0, row = {} } = world.get<object>(byName(kinds[kind].noun), name) ?? {};
     const usedBy = users.get(objectText(kind, name))?.map(({ from }) => objectText(...from)) ?? [];
     const machines =
-      kind === "rules" || kind === "nodes" ? world.countBy("machine", "rule", name) : machinesUsing(world, fleet, kind, name);
+      kind === "rules" || kind === "nodes" ? world.countBy(machineTable, "rule", name) : machinesUsing(world, fleet, kind, name);
     return { name, version, changed: at, spec, usedBy, machines, ...(isPaused(row) && { paused: true }) };
   });
 }

@@ -4,6 +4,7 @@ import { SetSetting } from "../../cluster/setting/commands.ts";
 import * as verbs from "./commands.ts";
 import { slotsSetting } from "./limits.ts";
 import { fleetWith, MachineBench, minute, type Box } from "./testing/machine-bench.ts";
+import { machines } from "./state.ts";
 
 interface Case {
   readonly id: string;
@@ -21,7 +22,7 @@ const file = JSON.parse(
 
 const others = (bench: MachineBench, count: number, act: (box: Box) => unknown): void => {
   for (let n = 0; n < count; n++) {
-    const box = bench.box(bench.world.count("machine") + 2);
+    const box = bench.box(bench.world.count(machines) + 2);
     box.bootImage();
     act(box);
   }

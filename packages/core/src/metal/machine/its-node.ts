@@ -6,6 +6,7 @@ import { describeDisruption, disruptionOf, takeBudget } from "../../cluster/disr
 import { quorumShortfall } from "../../fencing/fence/guards.ts";
 import { volumesOn } from "../../cluster/member/holdings.ts";
 import { members } from "../../cluster/member/state.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import type { Draft } from "./draft.ts";
 import { command, type Verb, type Wait } from "./waits.ts";
 
@@ -57,7 +58,7 @@ export function disruptMember(d: Draft): Wait | null {
 /** The agent of a member follows that member's duty, which guards the quorum. */
 export function drainNode(d: Draft, reason: string): void {
   if (!isOnDuty(d) || isMember(d)) return;
-  d.addForAgent(AgentDrainStarted.of(nodeOf(d), { reason, evacuates: d.world.countBy("placement", "node", nodeOf(d)) > 0 }));
+  d.addForAgent(AgentDrainStarted.of(nodeOf(d), { reason, evacuates: d.world.countBy(placements, "node", nodeOf(d)) > 0 }));
 }
 
 export function undrainNode(d: Draft): void {

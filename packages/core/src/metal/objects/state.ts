@@ -1,6 +1,6 @@
 /** The rows of what fleet files declare. A row's id is the object's name. */
 import { identityKeys } from "../hardware/identity.ts";
-import type { Table, World } from "../../kernel/world.ts";
+import { byName, type Table, type World } from "../../kernel/world.ts";
 import type { EnrollmentRule, FixedNode } from "./enrollment.ts";
 import {
   defaultDiskPolicy,
@@ -38,7 +38,9 @@ export const hostDeployments: Table<HostDeployment, "artifact"> = { name: "host-
 
 /** "profile debian": the objects whose system is this artifact. */
 export const pinnedBy = (world: World, digest: string): readonly string[] =>
-  [installProfiles, hostDeployments].flatMap(({ name }) => world.by(name, "artifact", digest).map(({ id }) => `${name} ${id}`));
+  [installProfiles, hostDeployments].flatMap(({ name }) =>
+    world.by(byName(name), "artifact", digest).map(({ id }) => `${name} ${id}`),
+  );
 
 export const fixedNodeKeys = ({ uuid, serial, mac }: FixedNode): readonly string[] =>
   identityKeys({ uuid: uuid ?? null, serial: serial ?? null, macs: mac === undefined ? [] : [mac] });

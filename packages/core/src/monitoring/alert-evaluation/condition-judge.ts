@@ -2,7 +2,7 @@
 import type { MemberFaults } from "../alert-rule/member-faults.ts";
 import type { Conditions, Rule } from "../alert-rule/rules.ts";
 import type { Finding } from "../../kernel/condition.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
 import { RuleJudge } from "./rule-judge.ts";
 import { levelOf } from "./streaks.ts";
 
@@ -46,7 +46,7 @@ export class ConditionJudge extends RuleJudge {
   }
 
   sweep(now: number): void {
-    const ids = this.#nouns.flatMap((noun) => Array.from(this.world.all(noun), ({ id }) => id).toSorted());
+    const ids = this.#nouns.flatMap((noun) => Array.from(this.world.all(byName(noun)), ({ id }) => id).toSorted());
     this.#queue([...this.firingSubjects(), ...this.streaks.keys(), ...ids], now);
   }
 
@@ -84,7 +84,7 @@ export class ConditionJudge extends RuleJudge {
   }
 
   #rowOf(subject: string): unknown {
-    return this.#nouns.map((noun) => this.world.get(noun, subject)?.row).find((row) => row !== undefined);
+    return this.#nouns.map((noun) => this.world.get(byName(noun), subject)?.row).find((row) => row !== undefined);
   }
 
   #queue(subjects: readonly string[], now: number): void {

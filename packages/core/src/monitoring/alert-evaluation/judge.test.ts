@@ -5,6 +5,7 @@ import { faultsOfMember } from "../alert-rule/member-faults.ts";
 import { showFiring, showHistory } from "../alert/show.ts";
 import { SetSetting } from "../../cluster/setting/commands.ts";
 import { SetThreshold, UnsetThreshold } from "../threshold/commands.ts";
+import { alerts } from "../alert/state.ts";
 import { AlertBench, minutes } from "./testing/alert-bench.ts";
 
 function benchOf(...names: readonly string[]): AlertBench {
@@ -226,7 +227,7 @@ describe("the log", () => {
     bench.pass();
     bench.bringBack("a1");
     bench.pass();
-    const kept = (days: number) => ((bench.now += days * 86_400_000), bench.pass(), bench.world.count("alert"));
+    const kept = (days: number) => ((bench.now += days * 86_400_000), bench.pass(), bench.world.count(alerts));
     expect([kept(6), kept(1)]).toEqual([1, 0]);
   });
 });

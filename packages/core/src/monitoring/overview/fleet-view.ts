@@ -5,7 +5,7 @@ import { theCluster } from "../../cluster/cluster/state.ts";
 import { fences, isFencedOff } from "../../fencing/fence/state.ts";
 import { verdictOf, type MemberSight } from "../health/verdict.ts";
 import type { Severity } from "../../kernel/condition.ts";
-import type { World } from "../../kernel/world.ts";
+import { byName, type World } from "../../kernel/world.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { poolOf, pools } from "../../workloads/pool/state.ts";
 import { showNode, type NodeAnswer } from "../../maintenance/nodes/node.ts";
@@ -107,7 +107,7 @@ export class FleetView {
   *#allThings(): Generator<void, string[], undefined> {
     const things: string[] = [];
     for (const noun of new Set([...nodeNouns, ...operationSources.keys()])) {
-      for (const { id } of this.#world.all(noun)) things.push(`${noun}/${id}`);
+      for (const { id } of this.#world.all(byName(noun))) things.push(`${noun}/${id}`);
       yield;
     }
     return things;

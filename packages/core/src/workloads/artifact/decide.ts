@@ -3,6 +3,7 @@ import { pinnedBy } from "../../metal/objects/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { tenants } from "../tenant/state.ts";
 import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
 import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
 import { noArtifact } from "./find.ts";
@@ -82,7 +83,7 @@ export function tagRefusal(world: World, digest: string, tag: NewTag): Rejection
     );
   const [row, tenant] = [world.get(artifacts, digest)?.row, tenantOf(tag)];
   if (tenant !== undefined) {
-    if (world.get("tenant", tenant) === undefined)
+    if (world.get(tenants, tenant) === undefined)
       return reject("not_found", `there is no tenant ${tenant}`, "see: aether tenant list");
     const held = world.by(artifacts, "tenant", tenant).flatMap((each) => each.row.tags.filter((one) => tenantOf(one) === tenant));
     if (held.length >= tenantTagsMax)

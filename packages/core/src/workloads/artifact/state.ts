@@ -2,7 +2,11 @@
 import type { EventContext, Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import type { WorkloadSpec } from "../spec/spec.ts";
+import { deployments } from "../../delivery/deployment/state.ts";
+import { machines } from "../../metal/machine/state.ts";
+import { services } from "../../delivery/application/state.ts";
+import { installProfiles } from "../../metal/objects/state.ts";
+import { workloads } from "../workload/state.ts";
 import type { ArtifactEvent, Tag } from "./events.ts";
 import { shortDigest, tagText } from "./names.ts";
 
@@ -37,23 +41,20 @@ export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undef
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }
 
-/** The workloads, services and queued deployments that name it, removed ones too. Their tables are given by name: their folders import this one. */
+/** The workloads, services and queued deployments that name it, removed ones too. */
 export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
   [
-    ...world
-      .by<{ readonly spec: WorkloadSpec }>("workload", "artifact", digest)
-      .map(({ id, row }) => [id, row.spec.tenant] as const),
-    ...world
-      .by<{ readonly tenant: string | null }>("app-service", "artifact", digest)
-      .map(({ id, row }) => [id, row.tenant] as const),
-    ...world
-      .by<{ readonly release: { readonly spec: WorkloadSpec } }>("deployment", "artifact", digest)
-      .map(({ id, row }) => [id, row.release.spec.tenant] as const),
+    ...world.by(workloads, "artifact", digest).map(({ id, row }) => [id, row.spec.tenant] as const),
+    ...world.by(services, "artifact", digest).map(({ id, row }) => [id, row.tenant] as const),
+    ...world.by(deployments, "artifact", digest).map(({ id, row }) => [id, row.release.spec.tenant] as const),
   ].flatMap(([id, tenant]) => (caller === undefined || sees(caller, tenant) ? id : []));
 
 /** A profile or a machine's plan that installs it, in words. */
 export const installedBy = (world: World, digest: string): string | undefined =>
-  ["profile", "machine"].flatMap((noun) => world.by(noun, "artifact", digest).map(({ id }) => `${noun} ${id}`))[0];
+  [
+    ...world.by(installProfiles, "artifact", digest).map(({ id }) => `profile ${id}`),
+    ...world.by(machines, "artifact", digest).map(({ id }) => `machine ${id}`),
+  ][0];
 
 export const isInUse = (world: World, digest: string): boolean =>
   usersOf(world, digest).length > 0 || installedBy(world, digest) !== undefined;

@@ -10,6 +10,7 @@ import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { jsonBytes } from "../spec/rules.ts";
 import type { Template } from "../spec/spec.ts";
+import { routings } from "../../delivery/routing/state.ts";
 import type { Usage } from "./shapes.ts";
 
 export interface Account {
@@ -81,11 +82,11 @@ export class Ledger {
     return this.#ports.has(`${node}:${port}`) || this.#world.countBy(placements, "port", `${node}:${port}`) > 0;
   }
 
-  /** The proxy of an entrance would lose it to the instance at its next start. Routings are given by name. */
+  /** The proxy of an entrance would lose it to the instance at its next start. */
   isEntrancePort(node: string, port: string): boolean {
     const [settings, [number = "", protocol]] = [this.#world.get(entrances, node)?.row.settings, port.split("/")];
     if (settings === undefined || protocol !== "tcp") return false;
-    return [settings.httpPort, settings.httpsPort].includes(Number(number)) || this.#world.countBy("routing", "port", number) > 0;
+    return [settings.httpPort, settings.httpsPort].includes(Number(number)) || this.#world.countBy(routings, "port", number) > 0;
   }
 
   takePort(node: string, port: string): void {

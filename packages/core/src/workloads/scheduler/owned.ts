@@ -1,4 +1,4 @@
-/** Workloads that are releases of an application's service. The services' table is given by name, because their folder imports this one. */
+/** Workloads that are releases of an application's service. */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
@@ -7,11 +7,12 @@ import type { WorkloadSpec } from "../spec/spec.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { RemoveWorkload, RestartWorkload } from "../workload/commands.ts";
 import { workloads } from "../workload/state.ts";
+import { services, type ServiceRow } from "../../delivery/application/state.ts";
 import type { Workload } from "./instances.ts";
 
-type Owner = Stored<{ readonly application: string; readonly tenant: string | null }>;
+type Owner = Stored<ServiceRow>;
 
-const serviceNamed = (world: World, name: string): Owner | undefined => world.get("app-service", name);
+const serviceNamed = (world: World, name: string): Owner | undefined => world.get(services, name);
 
 /** A release that has outlived its service is an ordinary workload. */
 export const ownerOf = (world: World, { row: { spec } }: Workload): Owner | undefined =>
@@ -20,7 +21,7 @@ export const ownerOf = (world: World, { row: { spec } }: Workload): Owner | unde
 /** A job that has left its blueprint, or outlived its application, is an ordinary workload. */
 function applicationOf(world: World, { row: { spec, wanted } }: Workload): Owner | undefined {
   if (spec.application === undefined || isRemoved(wanted)) return undefined;
-  const [owner] = world.by<Owner["row"]>("app-service", "application", spec.application);
+  const [owner] = world.by(services, "application", spec.application);
   return owner?.row.tenant === (spec.tenant ?? null) ? owner : undefined;
 }
 
@@ -59,7 +60,7 @@ export function claimRefusal(world: World, actor: Identity, id: string, spec: Wo
 /** The names of those that the caller may see. */
 export const servicesOfApplication = (world: World, caller: Pick<Identity, "name">, application: string): readonly string[] =>
   world
-    .by<Owner["row"]>("app-service", "application", application)
+    .by(services, "application", application)
     .flatMap(({ id, row }) => (sees(caller, row.tenant) ? [id] : []))
     .toSorted();
 

@@ -13,6 +13,7 @@ import { volumes, volumesOf } from "../../storage/volume/state.ts";
 import { hasCheck } from "../spec/checks.ts";
 import { isShared, stemsOf } from "../spec/storage.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
+import { routings } from "../../delivery/routing/state.ts";
 import { cleanUp } from "./clean-up.ts";
 import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
 import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
@@ -78,7 +79,7 @@ export function planOf(world: World, workload: Workload, now: number): Plan {
   };
 }
 
-/** Not if no other instance would serve: the drain would only lengthen the outage. Routings are given by name, as services are. */
+/** Not if no other instance would serve: the drain would only lengthen the outage. */
 function drainedFirst(
   world: World,
   workload: Workload,
@@ -86,7 +87,7 @@ function drainedFirst(
   orders: readonly DomainEvent[],
 ): readonly DomainEvent[] {
   const service = orders.length === 0 ? undefined : ownerOf(world, workload);
-  if (service === undefined || world.get("routing", service.id) === undefined) return [];
+  if (service === undefined || world.get(routings, service.id) === undefined) return [];
   const ready = new Set(instances.flatMap(({ active }) => active.filter((each) => isReady(world, each)).map(({ id }) => id)));
   const ofReady = orders.filter(({ id }) => ready.has(id));
   return ofReady.length < ready.size ? ofReady : [];

@@ -4,6 +4,7 @@ import type { Controller } from "../../kernel/controller.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { tenants } from "../tenant/state.ts";
 import { announce } from "./announce.ts";
 import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
@@ -22,7 +23,7 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     const refusal = callerRefusal(world, id, context);
     if (refusal !== null) return refusal;
     const [tenant, row] = [ownerOf(id), world.get(secrets, id)?.row];
-    if (tenant !== undefined && world.get("tenant", tenant) === undefined)
+    if (tenant !== undefined && world.get(tenants, tenant) === undefined)
       return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
     if (isSameJson(row?.sealed, sealed)) return { events: [] };
     const max = tenant === undefined ? secretsMax.cluster : secretsMax.tenant;

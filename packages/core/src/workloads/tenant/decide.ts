@@ -10,6 +10,7 @@ import { peopleOf } from "../../cluster/cluster/access.ts";
 import { SecretForgotten } from "../secret/events.ts";
 import { secrets } from "../secret/state.ts";
 import { workloads } from "../workload/state.ts";
+import { services } from "../../delivery/application/state.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { TenantRemoved, TenantSet } from "./events.ts";
 import { grantsRefusal } from "./grants.ts";
@@ -24,7 +25,7 @@ export const tenantRules = [
   }),
   RemoveTenant.decidedBy((world, { id }) => {
     if (world.get(tenants, id) === undefined) return reject("not_found", `there is no tenant ${id}`, "see: aether tenant list");
-    if (world.countBy("app-service", "tenant", id) > 0)
+    if (world.countBy(services, "tenant", id) > 0)
       return reject("conflict", `tenant ${id} has applications`, "remove them first; see: aether app list");
     if (world.countBy(workloads, "tenant", id) > 0)
       return reject(

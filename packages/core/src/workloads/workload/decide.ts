@@ -3,6 +3,7 @@ import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
+import { services } from "../../delivery/application/state.ts";
 import { underPolicies } from "./policies.ts";
 import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
@@ -123,7 +124,7 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
     return reject("too_large", `a tenant has at most ${tenantWorkloadsMax} workloads`, "purge some first");
   return (
     specRefusal(world, actor, spec) ??
-    (row === undefined && world.get("app-service", id) === undefined ? usedNameRefusal(world, actor, id) : null) ??
+    (row === undefined && world.get(services, id) === undefined ? usedNameRefusal(world, actor, id) : null) ??
     templateGrantRefusal(world, actor, id, spec.template)
   );
 }

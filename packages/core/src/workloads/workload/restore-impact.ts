@@ -6,6 +6,7 @@ import { nodeClasses } from "../../metal/objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
+import { placements } from "../placement/state.ts";
 import type { Desired } from "./restore.ts";
 import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
 
@@ -25,15 +26,13 @@ export function disruptedWorkloads(world: World, things: readonly Planned[]) {
   ];
 }
 
-/** Those on nodes whose class would run none. Placements are given by name, because they build on workloads. */
+/** Those on nodes whose class would run none. */
 function idledWorkloads(world: World, things: readonly Planned[]): ReadonlySet<string> {
   const isIdle = ({ noun, wanted }: Planned) =>
     noun === nodeClasses.name && (wanted as { spec?: { runsWorkloads?: boolean } } | undefined)?.spec?.runsWorkloads === false;
   const idle = new Set(things.filter(isIdle).map(({ id }) => id));
   const nodes = idle.size === 0 ? [] : world.by(agents, "standing", "active").filter(({ row }) => idle.has(row.profile.class));
-  return new Set(
-    nodes.flatMap(({ id }) => world.by<{ readonly workload: string }>("placement", "node", id).map(({ row }) => row.workload)),
-  );
+  return new Set(nodes.flatMap(({ id }) => world.by(placements, "node", id).map(({ row }) => row.workload)));
 }
 
 function effectOn(row: WorkloadRow, then: Desired | undefined) {

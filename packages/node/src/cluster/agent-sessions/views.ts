@@ -1,7 +1,7 @@
 /** Renders what nouns declare as their views, and sends each agent what changed for it. A change costs what its readers cost. */
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Epoch, NounView } from "@aether/core/internal/kernel/view";
-import type { Stored, World } from "@aether/core/internal/kernel/world";
+import { byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import type { Session } from "./session.ts";
 
 type Viewed = Noun & { readonly view: NounView };
@@ -87,7 +87,8 @@ export class Views {
   #thingsOf(noun: Viewed, name: string): Iterable<Stored> {
     const { to } = noun.view;
     if (to === "all") return this.#world.all(noun);
-    if (to !== "self" && "agentsIn" in to) return this.#world.get(to.agentsIn, name) === undefined ? [] : this.#world.all(noun);
+    if (to !== "self" && "agentsIn" in to)
+      return this.#world.get(byName(to.agentsIn), name) === undefined ? [] : this.#world.all(noun);
     if (to !== "self") return this.#world.by(noun, to.index, name);
     const own = this.#world.get(noun, name);
     return own === undefined ? [] : [own];
@@ -96,7 +97,7 @@ export class Views {
   #readersOf({ view: { to }, indexes }: Viewed, id: string, row: unknown): ReadonlySet<Session> {
     if (to === "all") return new Set(this.#sessions.values());
     if (to !== "self" && "agentsIn" in to)
-      return new Set([...this.#world.all(to.agentsIn)].flatMap((agent) => this.#sessions.get(agent.id) ?? []));
+      return new Set([...this.#world.all(byName(to.agentsIn))].flatMap((agent) => this.#sessions.get(agent.id) ?? []));
     const assigned = to === "self" || row === undefined ? undefined : indexes?.[to.index]?.(row, id);
     return new Set((to === "self" ? [id] : (assigned ?? [])).flatMap((name) => this.#sessions.get(name) ?? []));
   }

@@ -6,7 +6,7 @@ import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import { workThatGoesOn } from "@aether/core/internal/maintenance/restore/goes-on";
 import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
 import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/internal/workloads/workload/restore-impact";
@@ -170,7 +170,7 @@ async function wantedOf({ registry }: BackupDeps, world: World): Promise<WantedT
   const things: WantedThing[] = [];
   for (const { name: noun, backup } of registry.nouns) {
     if (backup === undefined) continue;
-    for (const { id, row } of world.all(noun)) {
+    for (const { id, row } of world.all(byName(noun))) {
       if (readTurns.due) await readTurns.next();
       things.push({ noun, id, wanted: backup.wanted(row) });
     }

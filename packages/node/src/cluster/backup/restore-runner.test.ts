@@ -3,10 +3,11 @@ import { filesOf, observedFolder, parseThing, type WantedThing } from "@aether/c
 import { reject, type Command, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
-import type { RestorationRow } from "@aether/core/internal/cluster/restoration/state";
+import { restorationParts, restorations } from "@aether/core/internal/cluster/restoration/state";
 import { readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import { RestoreRunner, type Restored, type RestoreProgress, type Submit, type Submitted } from "./restore-runner.ts";
 
 const source = { commit: "0a1b2c3d", index: 12, at: 1_000 };
@@ -14,7 +15,7 @@ const everything = chosenBy(registry, []);
 const set = (id: string, value: unknown): Command => ({ type: "SetSetting", id, value });
 
 function filesIn(world: World): Map<string, string> {
-  const files = registry.nouns.flatMap((noun) => [...world.all(noun.name)].flatMap((stored) => filesOf(noun, stored)));
+  const files = registry.nouns.flatMap((noun) => [...world.all(noun)].flatMap((stored) => filesOf(noun, stored)));
   return new Map(files.filter(({ path }) => !path.startsWith(`${observedFolder}/`)).map(({ path, text }) => [path, text]));
 }
 const backedUp = (world: World): WantedThing[] => [...filesIn(world)].map(([path, text]) => parseThing(registry, path, text));
@@ -99,10 +100,7 @@ describe("a restore beside a script that writes before each of its steps", () =>
 
   it("applies no event that the thing can no longer take", async () => {
     const { done } = await race(true, (bench) => {
-      if (
-        bench.world.count("restoration-part") ===
-        bench.world.all<RestorationRow>("restoration")[Symbol.iterator]().next().value?.row.parts
-      )
+      if (bench.world.count(restorationParts) === bench.world.all(restorations)[Symbol.iterator]().next().value?.row.parts)
         bench.try({ type: "RemoveSetting", id: "app/new" });
     });
     expect(done).toMatchObject({ reason: "stale", message: expect.stringContaining("app/new does not exist") });
@@ -123,7 +121,7 @@ describe("a restore", () => {
     expect(progress.map(({ staged, parts }) => `${staged}/${parts}`)).toEqual(["1/6", "2/6", "3/6", "4/6", "5/6", "6/6"]);
     expect(remote.asked.at(0)).toBe("BeginRestore /begin");
     expect(remote.asked.at(-1)).toBe("ApplyRestore /apply");
-    const row = bench.world.get<RestorationRow>("restoration", "r-1")?.row;
+    const row = bench.world.get(restorations, "r-1")?.row;
     expect(row).toMatchObject({ state: "applied", source, things: 301, parts: 6 });
     const again = await run.plan(bench.world, things, everything);
     expect(again.things).toEqual([]);
@@ -212,10 +210,10 @@ describe("a restore", () => {
       const run = new RestoreRunner({ registry, drawId: () => `r-${late.toLowerCase()}` });
       expect(await run.run(fresh, source, remote.submit)).toMatchObject({ reason: "stale" });
       expect(remote.asked.at(-1)).toBe("DropRestore /drop");
-      expect(bench.world.count("restoration-part")).toBe(0);
+      expect(bench.world.count(restorationParts)).toBe(0);
       expect(filesIn(bench.world).size).toBe(now.size);
     }
-    expect(bench.world.get<{ value: unknown }>("setting", "app/0")?.row.value).toBe("changed");
+    expect(bench.world.get(settings, "app/0")?.row.value).toBe("changed");
   });
 
   it("has happened whole or not at all, whatever becomes of its messages, and knows which, or says that it does not", async () => {
@@ -231,7 +229,7 @@ describe("a restore", () => {
         const plan = await runner().plan(bench.world, things, everything);
         const result = await runner().run(plan, source, remote.submit);
         const now = filesIn(bench.world);
-        const whole = bench.world.get<RestorationRow>("restoration", "r-1")?.row.state === "applied";
+        const whole = bench.world.get(restorations, "r-1")?.row.state === "applied";
         expect(now).toEqual(whole ? files : before);
         outcomes.add("rejected" in result ? result.reason : "restored");
         if (!("rejected" in result)) expect(whole).toBe(true);

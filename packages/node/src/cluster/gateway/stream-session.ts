@@ -9,6 +9,7 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import { readTurns } from "@aether/store/internal/turns";
 import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { Packr } from "msgpackr";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Gateway } from "./gateway.ts";
 
 /** Largest message taken from a client, bytes. */
@@ -162,7 +163,7 @@ function readAnswerer(store: EventStore, say: (frame: ServerFrame) => void) {
         await readTurns.next();
         bytes = 0;
       }
-      const stored = store.world.get(String(body["noun"]), body.id);
+      const stored = store.world.get(byName(String(body["noun"])), body.id);
       bytes += roughBytes(stored?.row);
       say([seq, frameKinds.found, stored ?? null, at]);
     }

@@ -7,6 +7,7 @@ import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { openLog, formatLog } from "@aether/store/internal/log/open";
 import { openSnapshots } from "@aether/store/internal/snapshots";
 import type { Answer, Submission } from "@aether/store/internal/types";
+import { byName } from "@aether/core/internal/kernel/world";
 import { deriveCa, type ClusterCa } from "../../base/pki/cluster-ca.ts";
 import { identityOf } from "../../base/pki/guard.ts";
 import { clientTls } from "../../base/pki/tls.ts";
@@ -138,7 +139,7 @@ describe("members composed from log, store, driver and transport", () => {
 
       for (const node of others) {
         expect(await node.gateway.barrier(5_000)).toBeTypeOf("number");
-        expect(node.running.store.world.get("counter", "c")?.row).toEqual({ total: 40 });
+        expect(node.running.store.world.get(byName("counter"), "c")?.row).toEqual({ total: 40 });
       }
       const [a, b] = others.map((node) => node.running.store.stateDigest());
       expect(a).toEqual(b);

@@ -2,7 +2,7 @@ import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import type { NodeRow } from "@aether/core/internal/cluster/member/state";
+import { members } from "@aether/core/internal/cluster/member/state";
 import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { openWatermarks } from "../member/watermarks.ts";
 import { readPeerAddresses } from "../member/peer-addresses.ts";
@@ -181,7 +181,7 @@ describe("a data folder that is recovered", () => {
     await old.close();
     const report = await recovered(old.dir);
     await runOn(old.dir, report, ({ store }) => {
-      expect(store.world.get<NodeRow>("node", "n2")?.row).toMatchObject({
+      expect(store.world.get(members, "n2")?.row).toMatchObject({
         duty: "on-duty",
         left: false,
         member: report.member.id,

@@ -4,7 +4,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RouteList } from "@aether/core/internal/kernel/route";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import { tableName, type Stored, type World } from "@aether/core/internal/kernel/world";
+import { tableName, byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import { ownerOf, ownEvents } from "@aether/core/internal/workloads/scheduler/visibility";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore, IdRange, Listing } from "@aether/store/internal/types";
@@ -66,10 +66,14 @@ export async function listTables<R extends { readonly query: Page & IdRange }>(
 
 /** The rows of each noun under the ids of the first, read in one turn. */
 function lookUp({ world, applied }: EventStore, nouns: readonly string[], { prefix = "", after = "" }: IdRange): Listing[] {
-  const ids = Array.from(world.all(nouns[0] ?? ""), ({ id }) => id)
+  const ids = Array.from(world.all(byName(nouns[0] ?? "")), ({ id }) => id)
     .filter((id) => id > after && id.startsWith(prefix))
     .toSorted();
-  return nouns.map((noun) => ({ index: applied, rows: ids.flatMap((id) => world.get(noun, id) ?? []), close: () => undefined }));
+  return nouns.map((noun) => ({
+    index: applied,
+    rows: ids.flatMap((id) => world.get(byName(noun), id) ?? []),
+    close: () => undefined,
+  }));
 }
 
 /** A listing begins when its table is sorted. The store keeps the order, so at the next attempt all begin in the same turn. */

@@ -15,6 +15,7 @@ import { setting } from "@aether/core/internal/cluster/setting/setting";
 import { boxNoun } from "@aether/store/internal/events/testing/box-noun";
 import { OneMember, operator } from "@aether/store/internal/events/testing/one-member";
 import type { Noun } from "@aether/core/internal/kernel/noun";
+import { byName } from "@aether/core/internal/kernel/world";
 import { makeGateway, type LeaderLink } from "../gateway/gateway.ts";
 import { declaredHandlers } from "./declared-handlers.ts";
 import { handleRaw, provide } from "./handler.ts";
@@ -33,7 +34,9 @@ const boxRoutes = routeGroup("boxes", "Boxes.", {
     success: Written,
     readFirst: true,
     command: (world, { params: { id }, payload }) =>
-      world.get("box", id) === undefined ? { type: "FillBox", id, content: payload } : { type: "AddToBox", id, amount: payload },
+      world.get(byName("box"), id) === undefined
+        ? { type: "FillBox", id, content: payload }
+        : { type: "AddToBox", id, amount: payload },
   }),
   list: route({
     method: "GET",
@@ -44,9 +47,9 @@ const boxRoutes = routeGroup("boxes", "Boxes.", {
     success: Schema.Unknown,
     list: {
       name: "things",
-      tables: ["box", "setting"],
+      tables: [byName("box"), byName("setting")],
       show: (rows, id, { query }) =>
-        id === query.not ? undefined : [id, ...["box", "setting"].filter((noun) => rows.get(noun, id))].join(" "),
+        id === query.not ? undefined : [id, ...["box", "setting"].filter((noun) => rows.get(byName(noun), id))].join(" "),
     },
   }),
   faulty: route({

@@ -7,6 +7,8 @@ import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/internal/del
 import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { registry } from "@aether/core/internal/registry";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { byName } from "@aether/core/internal/kernel/world";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceText, Site } from "./testing/site.ts";
 
 const job = (name: string, release: number, more: string): string =>
@@ -153,7 +155,7 @@ describe("a scheduled job", () => {
     const condition = registry.nouns
       .find(({ name }) => name === "workload")
       ?.conditions?.find(({ name }) => name === "job-overdue");
-    const finding = condition?.check(site.world.get("workload", "often")?.row, "often", site.world, site.clock.now());
+    const finding = condition?.check(site.world.get(workloads, "often")?.row, "often", site.world, site.clock.now());
     expect([site.show("often").overdueSince, finding]).toMatchObject([
       120_000,
       { summary: expect.stringMatching(/often is overdue/) },
@@ -188,7 +190,9 @@ it("a restore brings both kinds back, and runs no migration", async () => {
   const [site, fresh] = [await runningShop(), new Site()];
   await site.deploy(shop(2));
   const backup = registry.nouns.flatMap(({ name, backup: codec }) =>
-    isOurs(name) ? Array.from(site.world.all(name), ({ id, row }) => ({ noun: name, id, wanted: codec?.wanted(row) })) : [],
+    isOurs(name)
+      ? Array.from(site.world.all(byName(name)), ({ id, row }) => ({ noun: name, id, wanted: codec?.wanted(row) }))
+      : [],
   );
   await finish(site, "succeeded");
   for (const each of [site, fresh]) {

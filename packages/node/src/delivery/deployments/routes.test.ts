@@ -6,6 +6,7 @@ import { routing } from "@aether/core/internal/delivery/routing/routing";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { routings } from "@aether/core/internal/delivery/routing/state";
 import { StageMeter } from "./stage-meter.ts";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
@@ -71,7 +72,7 @@ it("an entrance is told a service's check once, and only to connect where that i
   const viewOf = async (bytes: number) => {
     const check = `health = { path = "/up", headers = { X-Probe = "${"x".repeat(bytes)}" } }`;
     const { world } = await servingSite(serviceText(1, check));
-    return (routing.view?.render(world.get("routing", "web")?.row, 6, world) as RoutingView | undefined)?.checks;
+    return (routing.view?.render(world.get(routings, "web")?.row, 6, world) as RoutingView | undefined)?.checks;
   };
   const [small, large] = [await viewOf(100), await viewOf(4_000)];
   expect(small).toMatchObject([{ path: "/up", headers: { Host: "web.example.com", "X-Probe": "x".repeat(100) } }]);

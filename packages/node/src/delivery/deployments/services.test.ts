@@ -11,6 +11,8 @@ import { serviceHint } from "@aether/core/internal/workloads/scheduler/owned";
 import { instancesToMeasure } from "@aether/core/internal/workloads/scheduler/usage";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { byName } from "@aether/core/internal/kernel/world";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const scale = (total: number, id = "web") => ({ type: "ScaleService", id, total, floor: total, cause: "a test" });
@@ -70,7 +72,7 @@ describe("deploying", () => {
       site.refusal(site.command(serviceText(release, 'deployment.healthy_for = "0s"')));
       await site.pass();
     }
-    expect([site.world.count("deployment"), site.world.count("workload"), site.running()]).toEqual([20, 6, "web-r23 ×4"]);
+    expect([site.world.count(deployments), site.world.count(workloads), site.running()]).toEqual([20, 6, "web-r23 ×4"]);
   });
 });
 
@@ -165,7 +167,7 @@ describe("a service's workloads", () => {
     await site.order("RemoveService", "web");
     await site.order("RemoveWorkload", "web-r1", { purge: true });
     await site.order("RemoveService", "api");
-    expect(Array.from(site.world.all("deployment"), ({ id }) => id)).toEqual(["api.1"]);
+    expect(Array.from(site.world.all(deployments), ({ id }) => id)).toEqual(["api.1"]);
   });
 
   it("do not hold up a removal when the last workload is purged as soon as it has stopped", async () => {
@@ -187,14 +189,14 @@ describe("a service's workloads", () => {
     const site = await servingSite();
     await site.deploy(serviceText(2), "canary");
     await site.order("RemoveService", "web");
-    expect([site.running(), ...["app-service", "deployment", "routing"].map((noun) => site.world.count(noun))]).toEqual([
+    expect([site.running(), ...["app-service", "deployment", "routing"].map((noun) => site.world.count(byName(noun)))]).toEqual([
       "",
       0,
       1,
       0,
     ]);
     await site.deploy(serviceText(1));
-    expect([site.split(), site.world.count("deployment")]).toEqual(["web-r3 100% ×4", 1]);
+    expect([site.split(), site.world.count(deployments)]).toEqual(["web-r3 100% ×4", 1]);
   });
 });
 
@@ -257,7 +259,7 @@ describe("a restore", () => {
   const backupOf = ({ world }: Site) =>
     registry.nouns.flatMap(({ name, backup }) =>
       isOurs(name)
-        ? Array.from(world.all(name), ({ id, row }) => ({ noun: name, id, wanted: structuredClone(backup?.wanted(row)) }))
+        ? Array.from(world.all(byName(name)), ({ id, row }) => ({ noun: name, id, wanted: structuredClone(backup?.wanted(row)) }))
         : [],
     );
   async function restore(site: Site, backup: ReturnType<typeof backupOf>): Promise<number> {

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { scalingKeys } from "@aether/core/internal/delivery/blueprint/scaling";
 import * as blueprint from "@aether/core/internal/delivery/blueprint/schema";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import type { Policy } from "@aether/core/internal/workloads/tenant/events";
 import { grantsRefusal, routeGrantRefusal, ungrantedOf } from "@aether/core/internal/workloads/tenant/grants";
 import { sectionsByName, topKeys } from "@aether/core/internal/workloads/file/schema";
@@ -138,7 +138,9 @@ describe("a grant", () => {
     const { world } = site;
     const cluster = theCluster(world)!;
     const all = (table: { name: string }) =>
-      table.name === "cluster" ? [{ ...cluster, row: { ...cluster.row, featureLevel: 5 } }].values() : world.all(table.name);
+      table.name === "cluster"
+        ? [{ ...cluster, row: { ...cluster.row, featureLevel: 5 } }].values()
+        : world.all(byName(table.name));
     const old = { get: world.get.bind(world), by: world.by.bind(world), all } as unknown as World;
     expect(grantsRefusal(old, "shop", { quota: {}, vlan: null, policy: { ...policy, stay: true } })?.reason).toBe(
       "feature_level",

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
 import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { balancers } from "@aether/core/internal/delivery/ingress/balancer";
 import { entranceBalancers } from "./entrance-balancer.ts";
 import { cluster } from "./testing/fleet-world.ts";
 import { hetzner, settle, worldOf } from "./testing/vendors.ts";
@@ -61,5 +62,5 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
   await after({ type: "CloseEntrance", id: "a2" });
   clock.advance(120_000);
   await settle(world, leader, 6);
-  expect([world.world.count("balancer"), fake.violations]).toEqual([0, []]);
+  expect([world.world.count(balancers), fake.violations]).toEqual([0, []]);
 });

@@ -10,6 +10,7 @@ import { textOf, titleOf, type Notification } from "@aether/core/internal/monito
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";
 import { expect, it } from "vitest";
+import { alerts } from "@aether/core/internal/monitoring/alert/state";
 import type { Reconciler } from "../../cluster/runner/controller.ts";
 import { notifierController } from "./notifier.ts";
 import { requestsFor } from "./requests.ts";
@@ -41,7 +42,7 @@ class Stage extends AlertBench {
       if (this.#wakeAt > this.now && this.#index === this.world.index) this.wait(Math.min(10_000, this.#wakeAt - this.now));
       else {
         const changed = new Set(
-          [...this.world.all("alert")].flatMap(({ id, index }) => (index > this.#index ? `alert/${id}` : [])),
+          [...this.world.all(alerts)].flatMap(({ id, index }) => (index > this.#index ? `alert/${id}` : [])),
         );
         [this.#wakeAt, this.#index] = [Infinity, this.world.index];
         await this.#leader.reconcile({ changed, due: [], sweep: false }, this.now);

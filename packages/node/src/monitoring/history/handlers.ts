@@ -6,6 +6,7 @@ import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
+import { byName } from "@aether/core/internal/kernel/world";
 import { wholeNumber } from "../../base/http/events-feed.ts";
 import type { WorldParts } from "../../cluster/server/declared-handlers.ts";
 import type { Handler, RawRequest } from "../../cluster/server/handler.ts";
@@ -56,7 +57,7 @@ function partsAt(parts: WorldParts, { world, index, at }: PastWorld): WorldParts
     applied: index,
     membership: { voters: numbers(true), learners: numbers(false), outgoing: [], learnersNext: [], autoLeave: false },
     list: async (noun, { prefix = "", after = "" }) => {
-      const rows = [...world.all(noun)].filter(({ id }) => id > after && id.startsWith(prefix));
+      const rows = [...world.all(byName(noun))].filter(({ id }) => id > after && id.startsWith(prefix));
       return { index, rows: await readTurns.run(sortSteps(rows, (a, b) => byText(a.id, b.id))), close: () => undefined };
     },
   };

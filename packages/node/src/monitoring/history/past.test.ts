@@ -1,6 +1,6 @@
 import { globSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import type { OneMember } from "@aether/store/internal/events/testing/one-member";
 import { apply, arranged, desired, gone, ok, set, staged } from "@aether/store/internal/events/testing/restoring";
@@ -15,7 +15,7 @@ let truth: Map<number, unknown>;
 
 const rowsOf = (world: World): unknown =>
   Object.fromEntries(
-    registry.nouns.flatMap(({ name }) => Array.from(world.all(name), (stored) => [`${name}/${stored.id}`, stored])),
+    registry.nouns.flatMap(({ name }) => Array.from(world.all(byName(name)), (stored) => [`${name}/${stored.id}`, stored])),
   );
 const open = (clusterId = "c1"): Past =>
   new Past({

@@ -3,7 +3,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import type { Moment, Moments } from "@aether/core/internal/monitoring/overview/shapes";
 import { nounOf } from "@aether/store/internal/events/applied-state";
 import { nextStored } from "@aether/store/internal/events/rows";
@@ -199,7 +199,7 @@ export class Past {
 
   #sizeRefusal(): Rejection | null {
     const { store, registry } = this.#p;
-    const bytes = registry.nouns.reduce((sum, { name }) => sum + (store.world.storedBytes?.(name) ?? 0), 0);
+    const bytes = registry.nouns.reduce((sum, { name }) => sum + (store.world.storedBytes?.(byName(name)) ?? 0), 0);
     if (store.stats().rows <= rowsMax && bytes <= baseLimits.fileBytesMax) return null;
     const limits = `${rowsMax} things or ${baseLimits.fileBytesMax / 1024 ** 2} MiB`;
     return reject(
@@ -262,7 +262,7 @@ function* applyEvents(world: MemoryWorld, registry: Registry, events: readonly D
 
 function* copyRows(from: World, to: MemoryWorld, registry: Registry) {
   for (const { name } of registry.nouns)
-    for (const stored of from.all(name)) {
+    for (const stored of from.all(byName(name))) {
       to.put(name, stored);
       yield;
     }

@@ -7,6 +7,7 @@ import { operator } from "@aether/core/internal/testing/rules-bench";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { describe, expect, it } from "vitest";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { Market, memory } from "./testing/market.ts";
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `a${at + 1}`);
@@ -42,7 +43,7 @@ describe("an auction", () => {
     await m.pass();
     expect(m.questions).toHaveLength(1);
     expect(m.entries.filter(([event]) => event?.type === "AuctionWon")).toHaveLength(1);
-    expect(names(3).map((node) => m.world.sumBy("placement", "node", node)["memoryBytes"])).toEqual([4 * GiB, 4 * GiB, 4 * GiB]);
+    expect(names(3).map((node) => m.world.sumBy(placements, "node", node)["memoryBytes"])).toEqual([4 * GiB, 4 * GiB, 4 * GiB]);
   });
 
   it("cuts a batch at 512 KiB and forgets nothing", async () => {
@@ -196,7 +197,7 @@ describe("pools and tenants", () => {
   it("no auction exceeds a quota, and a tenant at its quota still gets over a loss and a drain", async () => {
     const m = new Market("a1");
     m.must("SetTenant", "shop", { tenant: { quota: { memoryBytes: 2 * GiB }, vlan: null } });
-    m.onEntry = () => expect(m.world.countBy("placement", "tenant", "shop")).toBeLessThan(3);
+    m.onEntry = () => expect(m.world.countBy(placements, "tenant", "shop")).toBeLessThan(3);
     await m.run("web", { replicas: 3, tenant: "shop" }, memory(1));
     expect(m.why("web")).toEqual(["memory-quota: tenant shop would hold 3 GiB of 2 GiB"]);
     m.join("a2");

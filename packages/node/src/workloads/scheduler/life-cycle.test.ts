@@ -9,6 +9,7 @@ import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs"
 import { workloadBackup } from "@aether/core/internal/workloads/workload/restore";
 import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
 import { beforeEach, describe, expect, it } from "vitest";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
 import { Market } from "./testing/market.ts";
 
 let m: Market;
@@ -43,7 +44,7 @@ describe("when a node is lost", () => {
     await m.run("web");
     await m.contact("a1", "lost");
     await m.contact("a1", "reachable");
-    expect([m.won.length, m.show("web").state, m.world.count("auction")]).toEqual([1, "running", 0]);
+    expect([m.won.length, m.show("web").state, m.world.count(auctions)]).toEqual([1, "running", 0]);
   });
 
   it("a singleton waits, also through a stop and a new spec, until an operator states that the node is off", async () => {

@@ -13,6 +13,7 @@ import { countSealedBy } from "@aether/core/internal/workloads/secret/state";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished } from "vitest";
+import { clusters } from "@aether/core/internal/cluster/cluster/state";
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { resealController } from "./reseal.ts";
 import { keyIdOf } from "./seal.ts";
@@ -133,7 +134,7 @@ it("a cloud's store gives no agent a name that could be another tenant's, or the
   expect(await fetch(memberIn(m), "tenants/a/b/db")).toEqual(["theirs"]);
   m.must("SetTenant", "a-b", { tenant: { vlan: null, quota: {} } });
   expect(await fetch(memberIn(m), "tenants/a/b/db", "tenants/a-b/db")).toEqual(matching(/another tenant's/, /^theirs$/));
-  const { row } = m.world.get<{ configuration: object }>("cluster", "home")!;
+  const { row } = m.world.get(clusters, "home")!;
   const cluster = { row: { ...row, configuration: { secret: "${secrets:prod/DB}" } } };
   const world = { ...m.world, all: (() => [cluster]) as never };
   expect(await fetch(memberIn({ world }), "prod/db")).toEqual(matching(/the cluster file uses it/));

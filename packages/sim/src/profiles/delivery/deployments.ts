@@ -7,6 +7,7 @@ import { routings } from "@aether/core/internal/delivery/routing/state";
 import { trafficTopic } from "@aether/core/internal/delivery/routing/traffic";
 import { Entrance } from "@aether/node/internal/agent/delivery/ingress/entrance";
 import type { EntrancePorts } from "@aether/node/internal/agent/delivery/ingress/ports";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { Equip } from "../workloads/machine.ts";
@@ -95,7 +96,7 @@ export class Deployments {
       for (const { id } of rows.all(services)) cluster.order(RemoveService.of(id, {}));
       const history = new Set(rows.by(deployments, "state", "completed").map(({ id }) => `${deployments.name}/${id}`));
       return [services, deployments, routings]
-        .flatMap(({ name }) => Array.from(rows.all(name), ({ id }) => `${name}/${id}`))
+        .flatMap(({ name }) => Array.from(rows.all(byName(name)), ({ id }) => `${name}/${id}`))
         .filter((thing) => !history.has(thing));
     });
   }

@@ -1,7 +1,7 @@
 /** What is still wrong after the faults, in words. Each list must become empty. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { auctions } from "@aether/core/internal/workloads/auction/state";
-import type { World } from "@aether/core/internal/kernel/world";
+import { byName, type World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { defaultPool, pools } from "@aether/core/internal/workloads/pool/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -51,7 +51,7 @@ export class Outcome {
     ];
     return [
       ...[workloads, placements, volumes, auctions].flatMap(({ name }) =>
-        Array.from(rows.all(name), ({ id }) => `${name}/${id}`),
+        Array.from(rows.all(byName(name)), ({ id }) => `${name}/${id}`),
       ),
       ...sums.filter((sum) => Object.values(sum).some((amount) => amount !== 0)).map((sum) => JSON.stringify(sum)),
       ...[...rows.all(agents)]

@@ -1,6 +1,7 @@
 /** The workloads of a run: puts machines, operator, rules and the faults of auctions together, and leads through the checks at the end. */
 import { StopWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
 import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
 import { reboot } from "../cluster/agents/faults.ts";
 import { Scene } from "../cluster/agents/scene.ts";
@@ -75,7 +76,7 @@ export class Workloads {
       for (const { id } of schedules()) cluster.order(StopWorkload.of(id, {}));
       return cluster.world.now < this.#lastWrite.at + idleMs ? [this.#lastWrite.what] : outcome().gaps();
     });
-    if (rows.count("auction") > 0) this.scene.count("idleWhileWaiting");
+    if (rows.count(auctions) > 0) this.scene.count("idleWhileWaiting");
     await must("no reservation is leaked", () => {
       for (const { id, row } of rows.all(workloads)) if (row.wanted !== "purged") cluster.order(purge(id));
       return outcome().leftovers();

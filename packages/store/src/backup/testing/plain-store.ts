@@ -1,6 +1,7 @@
 /** A rules' bench as the store that a writer of backups sees: rows in memory, changed by the commands that are tried on it. */
 import type { RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { registry } from "@aether/core/internal/registry";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { EventStore, FrozenRow, LogPosition } from "../../types.ts";
 
 export type StoreForBackups = Pick<EventStore, "world" | "applied" | "moment" | "freeze" | "onApplied">;
@@ -22,7 +23,7 @@ export function plainStore(bench: RulesBench): StoreForBackups {
     onApplied: () => () => undefined,
     freeze: () => {
       const rows = registry.nouns.flatMap(({ name }) =>
-        [...bench.world.all(name)].map((stored): FrozenRow => ({ noun: name, stored })),
+        [...bench.world.all(byName(name))].map((stored): FrozenRow => ({ noun: name, stored })),
       );
       return Promise.resolve({
         ...moment(),

@@ -7,7 +7,7 @@ import { git } from "./backed-up.ts";
 
 /** Path and text of everything in the world. */
 export const filesOfWorld = (world: World): Map<string, string> => {
-  const files = registry.nouns.flatMap((noun) => [...world.all(noun.name)].flatMap((row) => filesOf(noun, row)));
+  const files = registry.nouns.flatMap((noun) => [...world.all(noun)].flatMap((row) => filesOf(noun, row)));
   return new Map(files.map(({ path, text }) => [path, text]));
 };
 

@@ -5,6 +5,7 @@ import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { EventType, Noun } from "@aether/core/internal/kernel/noun";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { byName } from "@aether/core/internal/kernel/world";
 
 export interface Box {
   readonly content: number;
@@ -33,25 +34,25 @@ const command = (type: string, roles: CommandType["roles"], decide: Decide<Comma
 
 const commands: readonly CommandType[] = [
   command("FillBox", ["operator", "agent"], (world, c) => {
-    const before = world.get<Box>("box", c.id)?.row;
+    const before = world.get<Box>(byName("box"), c.id)?.row;
     if (before?.content === c["content"] && before?.note === (c["note"] ?? "")) return { events: [] };
     return { events: [filled(c.id, c["content"] as number, (c["note"] ?? "") as string)] };
   }),
   command("AddToBox", ["operator", "agent"], (world, c) => {
-    const before = world.get<Box>("box", c.id)?.row;
+    const before = world.get<Box>(byName("box"), c.id)?.row;
     if (before === undefined) return reject("not_found", `there is no box ${c.id}`, "fill it first");
     const content = before.content + (c["amount"] as number);
     return { events: [filled(c.id, content, before.note)], answer: { content } };
   }),
   command("MoveAll", ["operator"], (world, c) => {
-    const from = world.get<Box>("box", c.id)?.row;
+    const from = world.get<Box>(byName("box"), c.id)?.row;
     if (from === undefined) return reject("not_found", `there is no box ${c.id}`, "fill it first");
-    const into = world.get<Box>("box", c["to"] as string)?.row;
+    const into = world.get<Box>(byName("box"), c["to"] as string)?.row;
     const moved = filled(c["to"] as string, (into?.content ?? 0) + from.content);
     return { events: [{ type: "BoxRemoved", v: 1, id: c.id }, moved] };
   }),
   command("CountBoxes", ["operator"], (world, c, context) => ({
-    events: [filled(c.id, world.count("box"), `${[...world.all<Box>("box")].length} ${context.bits}`)],
+    events: [filled(c.id, world.count(byName("box")), `${[...world.all<Box>(byName("box"))].length} ${context.bits}`)],
   })),
   command("SealBox", ["operator"], (_world, c) => ({ events: [{ type: "BoxSealed", v: 1, id: c.id }] })),
   command("CheckBoxes", ["member"], (_world, c) => ({ events: [{ type: "BoxesChecked", v: 1, id: c.id }] })),

@@ -22,6 +22,7 @@ import type {
   SnapshotStore,
   Term,
 } from "@aether/raft/internal/types";
+import { byName } from "@aether/core/internal/kernel/world";
 import { openSnapshots } from "../../snapshots.ts";
 import type { Answer, ConsensusPort, EventStore, EventStoreOptions } from "../../types.ts";
 import { encodeEntry } from "../entry-codec.ts";
@@ -272,7 +273,7 @@ export class OneMember implements ConsensusPort {
 export const picture = (m: OneMember): unknown => ({
   digest: m.store.stateDigest(),
   audit: m.store.auditHead(),
-  rows: [...m.store.world.all("box")].toSorted((a, b) => (a.id < b.id ? -1 : 1)),
+  rows: [...m.store.world.all(byName("box"))].toSorted((a, b) => (a.id < b.id ? -1 : 1)),
   sessions: m.store.stats().sessions,
 });
 

@@ -2,6 +2,7 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
 import type { DesiredThing } from "@aether/core/internal/cluster/restoration/desired-thing";
+import { byName } from "@aether/core/internal/kernel/world";
 import type { Answer } from "../../types.ts";
 import { OneMember } from "./one-member.ts";
 import type { MemberOptions } from "./one-member.ts";
@@ -50,5 +51,5 @@ export function ok(answer: Answer): Extract<Answer, { ok: true }> {
 export const pictureOf = ({ store }: OneMember): unknown => ({
   digest: store.stateDigest(),
   audit: store.auditHead(),
-  rows: registry.nouns.map(({ name }) => [...store.world.all(name)].toSorted((a, b) => (a.id < b.id ? -1 : 1))),
+  rows: registry.nouns.map(({ name }) => [...store.world.all(byName(name))].toSorted((a, b) => (a.id < b.id ? -1 : 1))),
 });

@@ -6,11 +6,12 @@ import { isRejection, type Command } from "../../../kernel/command.ts";
 import { fences } from "../../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../../../kernel/plain-world.ts";
-import type { InstanceRow } from "../../../cluster/cloud-instance/state.ts";
+import { instances, type InstanceRow } from "../../../cluster/cloud-instance/state.ts";
 import type { NodeRow } from "../../../cluster/member/state.ts";
 import { registry } from "../../../registry.ts";
 import { clusterId, firstMembers, memberOf, operator } from "../../../testing/rules-bench.ts";
 import type { Act, Call, FleetSettings, Observation } from "../plan.ts";
+import { byName } from "../../../kernel/world.ts";
 
 export interface Machine {
   readonly id: string;
@@ -74,11 +75,11 @@ export class ModelledCloud {
   }
 
   rowOf(node: string): InstanceRow | undefined {
-    return this.world.get<InstanceRow>("instance", node)?.row;
+    return this.world.get(instances, node)?.row;
   }
 
   nodes(): readonly NodeRow[] {
-    return [...this.world.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return [...this.world.all<NodeRow>(byName("node"))].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   livingOf(node: string): readonly Machine[] {

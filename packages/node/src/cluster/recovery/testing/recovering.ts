@@ -6,6 +6,8 @@ import { registry } from "@aether/core/internal/registry";
 import { openEventStore } from "@aether/store/internal/events/open";
 import { openLog } from "@aether/store/internal/log/open";
 import { openSnapshots } from "@aether/store/internal/snapshots";
+import type { World } from "@aether/core/internal/kernel/world";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import { openFolder } from "../../../daemon/folder.ts";
 import { openWatermarks } from "../../member/watermarks.ts";
 import { startMember } from "../../member/member.ts";
@@ -101,8 +103,8 @@ async function lead(dir: string, report: FolderReport) {
   return running;
 }
 
-export const settingsOf = (world: { all: (noun: string) => Iterable<{ id: string; row: unknown }> }): Record<string, unknown> =>
-  Object.fromEntries([...world.all("setting")].map(({ id, row }) => [id, (row as { value: unknown }).value]));
+export const settingsOf = (world: Pick<World, "all">): Record<string, unknown> =>
+  Object.fromEntries([...world.all(settings)].map(({ id, row }) => [id, (row as { value: unknown }).value]));
 
 /** Name, size and bytes of every file of the member, as `path → text`. */
 export function partsOf(dir: string): Record<string, string> {

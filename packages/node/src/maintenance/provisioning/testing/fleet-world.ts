@@ -9,7 +9,7 @@ import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock";
 import type { FleetSettings } from "@aether/core/internal/maintenance/provisioning/plan";
 import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
-import type { InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
+import { instances, type InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
 import type { NodeRow } from "@aether/core/internal/cluster/member/state";
@@ -17,6 +17,7 @@ import { registry } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";
 import { make as redact } from "effect/Redacted";
+import { byName } from "@aether/core/internal/kernel/world";
 import { makeLog, type Log } from "../../../base/process/log.ts";
 import type { Joins } from "../../../cluster/enrolment/joins.ts";
 import { EnrolmentFailed, type Enrol } from "../../../cluster/enrolment/provisioner.ts";
@@ -156,11 +157,11 @@ export class FleetWorld {
   tasks: (client: CloudProvider, id: number) => readonly PeriodicTask[] = () => [];
 
   rowOf(node: string): InstanceRow | undefined {
-    return this.world.get<InstanceRow>("instance", node)?.row;
+    return this.world.get(instances, node)?.row;
   }
 
   nodes(): readonly NodeRow[] {
-    return [...this.world.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return [...this.world.all<NodeRow>(byName("node"))].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** With the token of that machine's user data. Says whether it is on duty then. */

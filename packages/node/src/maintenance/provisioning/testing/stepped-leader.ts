@@ -1,3 +1,4 @@
+import { byName } from "@aether/core/internal/kernel/world";
 import { FleetExecutor, plannedNouns, type ExecutorParts } from "../executor.ts";
 
 type Parts = Omit<ExecutorParts, "isActive" | "wake" | "wakeIn">;
@@ -55,7 +56,7 @@ export class SteppedLeader {
 
   #changed(): ReadonlySet<string> {
     const rowsOf = (noun: string) =>
-      Array.from(this.#parts.world.all(noun), ({ id, index }) => [`${noun}/${id}`, index] as const);
+      Array.from(this.#parts.world.all(byName(noun)), ({ id, index }) => [`${noun}/${id}`, index] as const);
     const [before, now] = [this.#indexes, new Map<string, number>(plannedNouns.flatMap(rowsOf))];
     this.#indexes = now;
     return new Set([...before.keys(), ...now.keys()].filter((thing) => before.get(thing) !== now.get(thing)));

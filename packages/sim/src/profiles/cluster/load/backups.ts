@@ -12,6 +12,7 @@ import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
 import { Repository } from "@aether/store/internal/git/repository";
 import type { Oid } from "@aether/store/internal/git/object";
 import { makePace, noPace } from "@aether/store/internal/pace";
+import { byName } from "@aether/core/internal/kernel/world";
 import { hold } from "../../../checks/violation.ts";
 import { wantedFiles, type WantedFiles } from "../../../checks/restores.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
@@ -199,7 +200,7 @@ export class Backups {
     world: ReturnType<typeof makePlainWorld>,
   ): Promise<void> {
     for await (const { noun, stored } of reader.rows(commit)) {
-      const was = world.get(noun, stored.id)?.row;
+      const was = world.get(byName(noun), stored.id)?.row;
       const differs = (): string =>
         `${node.name}: ${commit} of entry ${index}: ${noun}/${stored.id} is ${JSON.stringify(stored.row)}`;
       hold(canonicalJson(stored.row) === canonicalJson(was ?? null), "a backup gives whole rows back", differs);

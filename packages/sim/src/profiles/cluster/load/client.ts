@@ -3,7 +3,7 @@
  * A write keeps its request id through all tries, whichever member it is tried at.
  */
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { SettingRow } from "@aether/core/internal/cluster/setting/state";
+import { settings } from "@aether/core/internal/cluster/setting/state";
 import type { Answer } from "@aether/store/internal/types";
 import { hold } from "../../../checks/violation.ts";
 import { absent, type KeyCall, type KeyResult, type KeyState } from "../../../checks/key-model.ts";
@@ -117,7 +117,7 @@ export class Client {
         () => {
           const late = (): string => `member ${member} reads at ${store.applied}, ${before} was committed when it was asked`;
           this.#cluster.observe(() => hold(stale || store.applied >= before, "a read sees what was committed before it", late));
-          const stored = store.world.get<SettingRow>("setting", current.key);
+          const stored = store.world.get(settings, current.key);
           const state = stored === undefined ? absent : { version: stored.version, value: stored.row.value as number };
           back(() => settle({ told: "saw", state }));
         },

@@ -3,8 +3,8 @@ import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import type { World } from "@aether/core/internal/kernel/world";
-import type { NodeRow } from "@aether/core/internal/cluster/member/state";
+import { byName, type World } from "@aether/core/internal/kernel/world";
+import { members } from "@aether/core/internal/cluster/member/state";
 import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
 import { type Entry, type EntryId, Kind, type LogView, type Membership } from "@aether/raft/internal/types";
@@ -33,7 +33,7 @@ export function checkUnusable({ history, rules }: Cluster, left: LeftDisk, { unu
   const told = (): string => `${left.name} (${left.member}): ${unusable}, ${why}`;
   if (unusable === "nothing") {
     const world = replayed(history.logTo(left.last), rules);
-    const isMember = [...world.all<NodeRow>("node")].some(({ row }) => row.member === left.member);
+    const isMember = [...world.all(members)].some(({ row }) => row.member === left.member);
     return hold(theCluster(world) === undefined || !isMember, "a member's disk is recovered from", told);
   }
   hold(left.rotten, "a whole disk is recovered from", told);
@@ -117,7 +117,7 @@ function checkWorld(
   const alone =
     voters.length === 1 && voters[0] === made.member.id && outgoing.length + learners.length + learnersNext.length === 0;
   hold(alone, "a recovered cluster has one member", () => JSON.stringify(store.membership));
-  const inRows = [...expected.all<NodeRow>("node")].flatMap(({ row }) => {
+  const inRows = [...expected.all(members)].flatMap(({ row }) => {
     const retired = row.retired.map(({ member }) => member);
     return row.left ? [row.member, ...retired] : retired;
   });
@@ -153,4 +153,4 @@ function replayed(entries: readonly Entry[], rules: Registry): PlainWorld {
 }
 
 const rowsOf = (world: World, noun: string): readonly string[] =>
-  [...world.all(noun)].map((stored) => canonicalJson(stored)).toSorted();
+  [...world.all(byName(noun))].map((stored) => canonicalJson(stored)).toSorted();

@@ -1,5 +1,5 @@
 /** The greeting on each new connection: written by one side's build, parsed and judged by the other's, in both directions. */
-import type { ClusterRow } from "@aether/core/internal/cluster/cluster/state";
+import { clusters } from "@aether/core/internal/cluster/cluster/state";
 import { hold } from "../../../checks/violation.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
 import { addressOf, clusterId } from "../../../world/names.ts";
@@ -30,7 +30,7 @@ export class Greetings {
     const cluster = this.#cluster;
     const store = cluster.nodes.find(({ name }) => name === to.node)?.opened?.store;
     // By name: the store may be of a released build, which takes no table.
-    const [stored] = store?.world.all<ClusterRow>("cluster") ?? [];
+    const [stored] = store?.world.all(clusters) ?? [];
     const level = stored?.row.featureLevel ?? 1;
     const verdict = verdictOn(from, to, level);
     const why = (): string =>
