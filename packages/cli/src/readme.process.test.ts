@@ -1,12 +1,13 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { Bindings, readPage } from "./testing/page.ts";
 import { PageShell } from "./testing/page-shell.ts";
 
 const root = join(import.meta.dirname, "../../..");
+const read = (page: string): string => readFileSync(join(root, page), "utf8");
 
-it("the README's first screen works as it is written", { timeout: 300_000 }, async () => {
-  const screen = /```sh\n(aether run .*?)\n```/s.exec(readFileSync(join(root, "README.md"), "utf8"))?.[1] ?? "";
+it("the README's first screen, and the tour after it, work as they are written", { timeout: 300_000 }, async () => {
   const shell = new PageShell();
   shell.runMs = 240_000;
   // With a home of its own, root installs no service.
@@ -15,13 +16,31 @@ it("the README's first screen works as it is written", { timeout: 300_000 }, asy
     await shell.run(`${home}; aether agent leave --force; aether cluster destroy --yes`);
     await shell.dispose();
   }, 60_000);
-  const start = `aether cluster bootstrap '${join(root, "fixtures/clusters/start.toml")}'`;
+  const type = async (lines: string): Promise<readonly string[]> => {
+    const { code, printed } = await shell.run(["set -e", home, lines].join("\n"));
+    expect(code, [lines, ...printed].join("\n")).toBe(0);
+    return printed;
+  };
+  await type(`aether cluster bootstrap '${join(root, "fixtures/clusters/start.toml")}'`);
+
+  const readme = read("README.md");
+  const screen = readPage(readme);
+  expect(screen.at(-1)?.text).toMatch(/^curl /);
+  // Another test may have port 8080.
+  let url = "";
+  for (const { text, prints } of screen) {
+    const printed = await type(text.replace("curl http://127.0.0.1:8080/", `curl -s --noproxy '*' ${url}`));
+    url = printed.find((line) => line.startsWith("http://")) ?? url;
+    expect(new Bindings(readme).firstMissing(prints ?? [], printed), printed.join("\n")).toBeNull();
+  }
+
+  const [, removal = "", tour = ""] = /`(aether app remove .*?)`.*?```sh\n(.*?)\n```/s.exec(read("docs/start/tour.md")) ?? [];
+  await type(removal);
   const fetchUrl = `node -e 'fetch(process.argv[1]).then((answer) => answer.text()).then(console.log)' "$url"`;
-  const answered = screen
-    .replaceAll(/restore HEAD|cluster destroy/g, "$& --yes")
+  const answered = tour
+    .replace("restore HEAD", "$& --yes")
     .replace(/^aether run (\S+)/, `url=$(aether run $1 | tail -n 1); ${fetchUrl}`);
-  const { code, printed } = await shell.run(["set -e", home, start, answered].join("\n"));
-  expect(code, printed.join("\n")).toBe(0);
+  const printed = await type(answered);
   expect(printed).toContainEqual(expect.stringMatching(/^Hello from hello\.0 on n\d$/));
   const measured = printed.flatMap((line) => /^(\w+) +[█░u].*\d ?%/.exec(line)?.[1] ?? []);
   expect(measured.toSorted()).toEqual(["box2", "n1", "n2", "n3"]);

@@ -31,7 +31,8 @@ export const renderKeys = (): string =>
     ),
     table(
       "[[jobs]]",
-      `At most ${jobsMax} [jobs](../guides/delivery/applications.md#jobs). A job also takes every key and table of a [workload file](workload-toml.md) ` +
+      `At most ${jobsMax} [jobs](../guides/delivery/applications.md#jobs). ` +
+        `A job also takes every key and table of a [workload file](workload-toml.md) ` +
         "except `tenant`, such as `schedule` and `timeout`.",
       jobKeys,
     ),
