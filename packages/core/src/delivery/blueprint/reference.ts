@@ -31,7 +31,7 @@ export const renderKeys = (): string =>
     ),
     table(
       "[[jobs]]",
-      `At most ${jobsMax} [jobs](../guides/delivery/applications.md#jobs). ` +
+      `At most ${jobsMax} [jobs](../guides/delivery/applications.md#migrations-and-scheduled-jobs). ` +
         `A job also takes every key and table of a [workload file](workload-toml.md) ` +
         "except `tenant`, such as `schedule` and `timeout`.",
       jobKeys,
