@@ -10,16 +10,6 @@ export const apiPaths = {
     ready: "/v1/health/ready",
     member: "/v1/member",
   },
-  verdict: {
-    get: "/v1/verdict",
-  },
-  nodes: {
-    list: "/v1/nodes",
-    get: (name: string) => `/v1/nodes/${encode(name)}`,
-    drain: (name: string) => `/v1/nodes/${encode(name)}/drain`,
-    undrain: (name: string) => `/v1/nodes/${encode(name)}/undrain`,
-    shutdown: (name: string) => `/v1/nodes/${encode(name)}/shutdown`,
-  },
   cluster: {
     get: "/v1/cluster",
     level: "/v1/feature-level",
@@ -338,6 +328,16 @@ export const apiPaths = {
   },
   rebalance: {
     plan: "/v1/rebalance",
+  },
+  nodes: {
+    list: "/v1/nodes",
+    get: (name: string) => `/v1/nodes/${encode(name)}`,
+    drain: (name: string) => `/v1/nodes/${encode(name)}/drain`,
+    undrain: (name: string) => `/v1/nodes/${encode(name)}/undrain`,
+    shutdown: (name: string) => `/v1/nodes/${encode(name)}/shutdown`,
+  },
+  verdict: {
+    get: "/v1/verdict",
   },
   overview: {
     get: "/v1/overview",

@@ -59,7 +59,7 @@ export interface BackupFacts<R = unknown> {
   readonly of: (row: R) => unknown;
 }
 
-/** A noun is a folder in core/src and one line in registry.ts. */
+/** A noun is a folder in a domain, and one entry in that domain's nouns.ts. */
 export interface Noun<R = unknown> extends Table<R> {
   readonly events: readonly EventType[];
   readonly commands: readonly CommandType[];

@@ -156,6 +156,10 @@ export function decideUndrain(world: World, command: typeof commands.UndrainNode
   );
 }
 
+/**
+ * Invariant: the last voter never leaves. Without `force`, a member leaves only when it is drained, has the only data of no volume, and
+ * the others are a quorum without it.
+ */
 export function decideShutDown(world: World, command: typeof commands.ShutDownNode.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;

@@ -113,7 +113,11 @@ function staleness({ noun, id, version, index }: ChangingThing, stored: Stored |
   return reject("stale", `${noun} ${id} ${is}, and the plan was made of version ${version}`, "plan the restore again");
 }
 
-/** Answer `{things, appliedAt}`, the index null when it is applied by this very entry. */
+/**
+ * Answer `{things, appliedAt}`, the index null when it is applied by this very entry.
+ * Invariant: a restore takes effect whole, in one entry, or not at all. It overwrites no row that has changed since the plan, unless
+ * `overrides` allows that, and leaves only a world that the rules of every noun accept.
+ */
 export function decideApply(registry: Registry, world: World, { id, overrides }: typeof commands.ApplyRestore.Type): Decision {
   const stored = need(world, id);
   if ("rejected" in stored) return stored;

@@ -1,4 +1,4 @@
-/** The two nouns whose rules read each other's rows. */
+/** The nouns `app-service` and `deployment`. Each rule of a deployment also plans its service, so both sets of rules stand here. */
 import { deploymentConditions } from "../deployment/conditions.ts";
 import { deploymentEvents } from "../deployment/events.ts";
 import { deployments, evolveDeployment } from "../deployment/state.ts";

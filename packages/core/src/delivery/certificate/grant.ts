@@ -1,5 +1,5 @@
 import { entrances } from "../ingress/state.ts";
-import type { SecretGrant } from "../../workloads/secret/grants.ts";
+import type { SecretGrant } from "../../kernel/domain.ts";
 import { certificates, pathOf } from "./state.ts";
 
 /** Every entrance serves every host. */

@@ -1,4 +1,9 @@
-/** What keeps a node from being switched off. */
+/**
+ * What keeps a node from being switched off.
+ *
+ * Invariant: no fence switches off a locked node, or a member that the quorum needs, even at an operator's request. The other holds stop
+ * only automatic fences, where the silence may have a harmless cause.
+ */
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";
 import { votersNeeded, type Absence } from "../../cluster/disruption/spare.ts";

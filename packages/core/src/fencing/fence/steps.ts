@@ -1,4 +1,9 @@
-/** The leader's commands: levels and their evidence. */
+/**
+ * The leader's commands: levels and their evidence.
+ *
+ * Invariant: a fence is proven only when the host can no longer do the work that then starts elsewhere: by two readings of "off", apart
+ * in time, while the node is silent; or by the end of its lease. The guards are asked again right before the power is cut.
+ */
 import { agents, isJudged, reportedIn } from "../../cluster/agent/state.ts";
 import type { LeaseLevel, PowerLevel } from "../levels/levels.ts";
 import { levelsOf } from "../levels/state.ts";

@@ -1,4 +1,10 @@
-/** Who gets the budget for disruptions, and when it is free again. The rules stand apart from the row, because they read the nouns that hold it. */
+/**
+ * Who gets the budget for disruptions, and when it is free again. The rules stand apart from the row, because they read the nouns that
+ * hold it.
+ *
+ * Invariant: at most one member is taken down on purpose at a time, and only if the quorum can spare it. The budget also ends at its
+ * deadline; a member that is still down then counts as missing in the quorum rule.
+ */
 import { BeginDisruption, EndDisruption } from "../../cluster/disruption/commands.ts";
 import { DisruptionEnded } from "../../cluster/disruption/events.ts";
 import {

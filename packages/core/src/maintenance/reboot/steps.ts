@@ -1,4 +1,9 @@
-/** What a reboot does next (docs/internals/maintenance/reboots.md). The controller asks whether there is anything, and the rule writes it. */
+/**
+ * What a reboot does next (docs/internals/maintenance/reboots.md). The controller asks whether there is anything, and the rule writes it.
+ *
+ * Invariant: a node is ordered to reboot only when it is drained. At most one member is down at a time: its order takes the disruption
+ * budget in the same entry, and only if the quorum can spare it. After a failure no further node begins.
+ */
 import { AgentDrainCancelled, AgentDrainStarted } from "../../cluster/agent/events.ts";
 import { agents, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";

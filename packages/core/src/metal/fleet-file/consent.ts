@@ -1,4 +1,8 @@
-/** With automatic approval, whoever applied a rule or a fixed node has consented to wipes. This says when that must be given anew. */
+/**
+ * With automatic approval, whoever applied a rule or a fixed node has consented to wipes. This says when that must be given anew.
+ *
+ * Invariant: no change of the fleet lets an automatic approval reach more machines or disks without a new consent.
+ */
 import { isPaused } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { byName, type World } from "../../kernel/world.ts";

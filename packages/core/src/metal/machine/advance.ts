@@ -188,7 +188,10 @@ function enterRescue(d: Draft): Wait | void {
   return disruptMember(d) ?? orderReboot(d);
 }
 
-/** The point of no return: the old agent is dismissed in the entry that makes the plan. */
+/**
+ * The point of no return: the old agent is dismissed in the entry that makes the plan.
+ * Invariant: the consent covers every disk that the plan wipes, and without `force` the node holds no data of volumes.
+ */
 function planAnew(d: Draft): Wait | void {
   const { request, consent } = d.row;
   const blocked = request?.force === true ? null : dataLeft(d, verbOf(d));

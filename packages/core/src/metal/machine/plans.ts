@@ -1,4 +1,9 @@
-/** Plans, and the consent that each needs. */
+/**
+ * Plans, and the consent that each needs.
+ *
+ * Invariant: no disk is wiped without a consent that lists that disk and was given in this cluster. A disk that holds data needs a
+ * consent that covers data, which a plain approval is not.
+ */
 import { hash } from "node:crypto";
 import { artifacts } from "../../workloads/artifact/state.ts";
 import { diskText, planAround, planDisks, type DiskWipe } from "../objects/disks.ts";

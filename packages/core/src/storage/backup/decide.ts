@@ -10,7 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import { candidateOf, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { instancesOf, type Workload } from "../../workloads/scheduler/instances.ts";
 import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
-import { answers, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
@@ -55,7 +55,7 @@ export const volumeJobRules = [
     // A restore waits neither for a dead node nor for upkeep.
     const isInTheWay = ({ row }: VolumeJob): boolean =>
       row.node !== null && !replacesData(row.task) && !row.cancelling
-        ? !answers(world, row.node) || (replacesData(task) && row.task.kind === "verify")
+        ? !isResponding(world, row.node) || (replacesData(task) && row.task.kind === "verify")
         : false;
     const job = jobId(id, context.bits);
     const cancelled = replacesData(task) || task.kind === "list" ? open.filter(isInTheWay) : [];
@@ -134,7 +134,7 @@ function oldAgentRefusal(world: World, { row: { spec } }: Workload, id: string):
     if (
       candidate !== undefined &&
       isTooOld(world, node) &&
-      answers(world, node) &&
+      isResponding(world, node) &&
       ineligibility(candidate, spec.constraints) === null
     )
       return reject(
@@ -156,7 +156,7 @@ function restoreRefusal(
   if (declared === undefined) return reject("conflict", `workload ${name} no longer has this volume`, "add it to [[volumes]]");
   if (spec.type === "daemon") {
     const slot = parentOf(id).slice(name.length + 1);
-    if (node === undefined ? row === undefined || !answers(world, slot) : node !== slot)
+    if (node === undefined ? row === undefined || !isResponding(world, slot) : node !== slot)
       return reject(
         "conflict",
         `the volume of a daemon stays on ${slot}`,

@@ -9,7 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { rulesOf } from "../../workloads/pool/state.ts";
 import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
 import { accountOf } from "../../workloads/scheduler/ledger.ts";
-import { answers, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
@@ -31,10 +31,10 @@ export function dispatchOf(world: World, job: VolumeJob): Dispatch {
   if (first !== undefined && first.id !== job.id) return { waits: `job ${first.id} comes first` };
   const home = world.get(volumes, volume)?.row.node;
   const asked = task.kind === "restore" ? task.node : undefined;
-  if (task.kind === "restore" && answers(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
+  if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
     return { waits: `${volume} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
-  if (home === undefined || !answers(world, home)) {
+  if (home === undefined || !isResponding(world, home)) {
     if (needsData(task) || asked !== undefined) return { waits: `${volume} is on ${home}, which does not answer` };
     const sibling = task.kind === "restore" ? nodeOfSiblings(world, volume) : undefined;
     return { among: sibling === undefined ? null : [sibling] };
@@ -59,7 +59,7 @@ export const isTooOld = (world: World, node: string): boolean =>
 const nodeOfSiblings = (world: World, volume: string): string | undefined =>
   world
     .by(volumes, "workload", workloadOfVolume(world, volume))
-    .find(({ id, row }) => parentOf(id) === parentOf(volume) && !isShared(row.driver) && answers(world, row.node))?.row.node;
+    .find(({ id, row }) => parentOf(id) === parentOf(volume) && !isShared(row.driver) && isResponding(world, row.node))?.row.node;
 
 function mayInit(world: World, volume: string): boolean {
   const { location, backups } = catalogOf(world, volume);
@@ -70,7 +70,7 @@ function mayInit(world: World, volume: string): boolean {
 function initialiserOf(world: World, volume: string): VolumeJob | undefined {
   const location = policyOf(world, volume).repository?.location;
   if (location === undefined || !mayInit(world, volume)) return undefined;
-  return world.by(volumeJobs, "initialises", location).find(({ row }) => answers(world, row.node ?? ""));
+  return world.by(volumeJobs, "initialises", location).find(({ row }) => isResponding(world, row.node ?? ""));
 }
 
 export function orderOn(world: World, { id, row: { volume, task, dueAt } }: VolumeJob, node: string): DomainEvent {

@@ -1,11 +1,16 @@
-/** The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md). */
+/**
+ * The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
+ *
+ * Invariant: a restore replaces data only after it is staged, and no instance can still write or read the volume. A restore that was
+ * requested before a recovery fails, since it may have run already.
+ */
 import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration, generationId, generations, isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { candidateOf } from "../../workloads/scheduler/eligibility.ts";
-import { answers, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import * as jobEvents from "../job/events.ts";
 import type { JobTask } from "../job/shapes.ts";
@@ -59,7 +64,7 @@ function stepOf(world: World, job: VolumeJob): Events {
   if (!isOpen(row)) return [];
   const fault = nodeFault(world, job) ?? (row.state === "swapping" ? null : volumeFault(world, job));
   if (fault !== null) return [failure(id, fault)];
-  if (row.cancelling) return answers(world, row.node ?? "") ? [] : [cancellation(id)];
+  if (row.cancelling) return isResponding(world, row.node ?? "") ? [] : [cancellation(id)];
   if (row.state === "staged") return swapObstacle(world, job) === null ? swap(world, job) : [];
   const dispatch = row.state === "queued" ? dispatchOf(world, job) : {};
   if (!("node" in dispatch)) return [];
@@ -101,13 +106,13 @@ function volumeFault(world: World, { row: { volume, task, requested, order } }: 
 export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob): string | null {
   const [row, writer] = [world.get(volumes, volume)?.row, userOfVolume(world, volume)?.row.node];
   if (writer !== undefined)
-    return answers(world, writer)
+    return isResponding(world, writer)
       ? `its instance on ${writer} is stopping`
       : `nothing proves that ${writer} has stopped writing; first: aether fence start ${writer} --reason TEXT`;
   const read = readerRefusal(world, [world.get(volumes, volume) ?? []].flat());
   if (read !== null) return `${read.message}; ${read.hint}`;
   if (row?.promotion != null) return `the replica of ${volume} is being promoted`;
-  return answers(world, node ?? "") ? null : `${node} does not answer`;
+  return isResponding(world, node ?? "") ? null : `${node} does not answer`;
 }
 
 /** The node becomes the primary first, so that it never holds restored data that its view tells it to set aside. */

@@ -1,6 +1,6 @@
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { answers } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { isOpen, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { dispatchOf } from "./dispatch.ts";
@@ -21,7 +21,7 @@ function waitingOf(world: World, job: VolumeJob): string | null {
   if (!isOpen(job.row)) return null;
   if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
   if (state === "staged") return swapObstacle(world, job);
-  if (node !== null) return answers(world, node) ? null : `${node} does not answer`;
+  if (node !== null) return isResponding(world, node) ? null : `${node} does not answer`;
   const dispatch = dispatchOf(world, job);
   return "waits" in dispatch ? dispatch.waits : delay;
 }
@@ -35,7 +35,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     const last = jobs.findLast(({ row }) => row.task.kind === kind && (row.state === "succeeded" || row.state === "failed"));
     return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
   });
-  const isStuck = !answers(world, world.get(volumes, volume)?.row.node ?? "");
+  const isStuck = !isResponding(world, world.get(volumes, volume)?.row.node ?? "");
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
   return {
     volume,

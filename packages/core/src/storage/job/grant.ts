@@ -1,8 +1,8 @@
 import { agents } from "../../cluster/agent/state.ts";
-import type { SecretGrant } from "../../workloads/secret/grants.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
+import type { SecretGrant } from "../../kernel/domain.ts";
 import { usesRepository, volumeJobs } from "./state.ts";
 
 /** A node may have a repository's secrets only while it has a job there. */

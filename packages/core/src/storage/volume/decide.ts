@@ -1,4 +1,14 @@
-/** The rules of volumes. */
+/**
+ * The rules of volumes (docs/internals/storage/volumes.md).
+ *
+ * A volume's data is on its primary (`row.node`), and may be copied to one replica. A node that stops being either does not delete its
+ * data, but sets it aside; these directories are the row's `leftovers`.
+ *
+ * Invariants:
+ * - Data is deleted only on an order, and not while an instance may use it.
+ * - A replica becomes the primary only when the old primary can no longer write, and with no more loss than was accepted.
+ * - A report or a copy counts only for the order that it answers, which `row.index` names.
+ */
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { scoreOf } from "../../workloads/bid/score.ts";
@@ -20,7 +30,7 @@ import { isOnNodeDisk } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
 import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
-import { answers, lossOf, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, lossOf, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { rivalOf } from "../../workloads/scheduler/volume-rival.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
@@ -32,44 +42,24 @@ const noVolume = (id: string): Rejection => reject("not_found", `there is no vol
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
     const volume = world.get(volumes, id);
-    if (volume === undefined || !sees(actor, volume.row.tenant)) return noVolume(id);
-    const [{ row }, user] = [volume, userOfVolume(world, id)];
-    if (user?.row.node === row.node)
-      return reject(
-        "conflict",
-        `${user.id} may be using volume ${id}`,
-        `stop it first: aether workload stop ${user.row.workload}`,
-      );
-    if (row.wanted === "deleted") return nothing;
-    return readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {})] };
+    return volume !== undefined && sees(actor, volume.row.tenant) ? orderDeletion(world, volume) : noVolume(id);
   }),
   commands.PromoteVolume.decidedBy((world, { id, maxLossMs }, { actor, at }) => {
     const volume = world.get(volumes, id);
-    if (volume === undefined || !sees(actor, volume.row.tenant)) return noVolume(id);
-    if (volume.row.promotion !== null) return nothing;
-    if (!isSettled(world))
-      return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
-    const [refusal, lossMs] = [promotionRefusal(world, volume), lossOf(world, volume, at) ?? Infinity];
-    if (refusal !== null) return refusal;
-    if (lossMs <= maxLossMs) return { events: [promotionOrder(world, volume, lossMs)] };
-    return reject(
-      "conflict",
-      `up to ${spanText(lossMs)} of writes would be lost, more than you accepted`,
-      `see: aether volume show ${id}`,
-    );
+    return volume !== undefined && sees(actor, volume.row.tenant) ? orderPromotion(world, volume, maxLossMs, at) : noVolume(id);
   }),
   commands.ChooseVolumeNode.decidedBy((world, { id, node }) => {
     const volume = world.get(volumes, id);
-    return volume === undefined ? noVolume(id) : choice(world, volume, node);
+    return volume === undefined ? noVolume(id) : choosePrimary(world, volume, node);
   }),
   commands.ReportVolume.decidedBy((world, { id, state }, { actor }) => {
     const volume = world.get(volumes, id);
     if (volume === undefined || !viewersOf(volume.row).includes(actor.name)) return nothing;
     const { wanted, index } = volume.row;
-    if ("promoted" in state) return reclaim(world, volume, actor.name, state.promoted);
+    if ("promoted" in state) return recordLostPromotion(world, volume, actor.name, state.promoted);
     if ("deleted" in state)
-      return wanted === "deleted" && index === state.deleted ? deletion(world, volume, actor.name) : nothing;
-    return wanted === "kept" && index === state.index ? { events: holderEvents(volume, actor.name, state) } : nothing;
+      return wanted === "deleted" && index === state.deleted ? recordDeletion(world, volume, actor.name) : nothing;
+    return wanted === "kept" && index === state.index ? { events: recordHolderReport(volume, actor.name, state) } : nothing;
   }),
   commands.ReviewReplica.decidedBy((world, { id }, { at }) => {
     const volume = world.get(volumes, id);
@@ -81,64 +71,98 @@ export const volumeRules = [
     if (volume?.row.wanted !== "kept" || volume.row.replica !== null || spec === undefined) return nothing;
     return replicationOf(world, id) === undefined || rivalOf(world, volume) !== undefined
       ? nothing
-      : assignment(world, volume, spec, bids);
+      : assignReplica(world, volume, spec, bids);
   }),
   commands.RecordVolumeCopy.decidedBy((world, { id, index, outcome }) => {
     const volume = world.get(volumes, id);
     if (volume?.row.index !== index || volume.row.replica === null) return nothing;
-    return "fault" in outcome ? failure(volume, outcome.fault) : { events: [events.VolumeCopied.of(id, outcome)] };
+    return "fault" in outcome ? recordFault(volume, outcome.fault) : { events: [events.VolumeCopied.of(id, outcome)] };
   }),
 ];
 
-const failure = ({ id, row }: Volume, fault: string): Decision =>
-  row.fault === fault ? nothing : { events: [events.VolumeCopyFailed.of(id, { fault })] };
+function orderDeletion(world: World, volume: Volume): Decision {
+  const { id, row } = volume;
+  const user = userOfVolume(world, id);
+  if (user?.row.node === row.node)
+    return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${user.row.workload}`);
+  if (row.wanted === "deleted") return nothing;
+  return readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {})] };
+}
 
-/** The row is the replica's order too, so it outlasts the copy of one that answers. */
-function deletion(world: World, { id, row: { node, replica } }: Volume, reporter: string): Decision {
+/** The replica finds its order to delete in the row, so the row stays until a replica that responds has deleted its copy too. */
+function recordDeletion(world: World, { id, row: { node, replica } }: Volume, reporter: string): Decision {
   if (reporter === replica?.node) return { events: [events.VolumeReplicaDropped.of(id, { unwanted: true })] };
   if (reporter !== node) return nothing;
-  if (replica !== null && answers(world, replica.node))
+  if (replica !== null && isResponding(world, replica.node))
     return reject("not_ready", `${replica.node} still has a replica of ${id}`);
   return { events: [events.VolumeDeleted.of(id, {})] };
 }
 
-/** Until the generation is settled nothing starts and nothing is set aside, so the node with the latest promotion has the data. */
-function reclaim(world: World, { id, row }: Volume, node: string, epoch: Epoch): Decision {
-  const isNews = row.promoted === null || compareEpochs(epoch, row.promoted.epoch) > 0;
-  if (isSettled(world) || row.wanted === "deleted" || !isNews) return nothing;
+function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, now: number): Decision {
+  if (volume.row.promotion !== null) return nothing;
+  // An agent that has not reported yet may have newer data than the recovered rows know of.
+  if (!isSettled(world))
+    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  const refusal = promotionRefusal(world, volume);
+  if (refusal !== null) return refusal;
+  const lossMs = lossOf(world, volume, now) ?? Infinity;
+  if (lossMs <= acceptedLossMs) return { events: [promotionOrder(world, volume, lossMs)] };
+  return reject(
+    "conflict",
+    `up to ${spanText(lossMs)} of writes would be lost, more than you accepted`,
+    `see: aether volume show ${volume.id}`,
+  );
+}
+
+/** Records the directories that the node has set aside and, if it is the replica under promotion, whether it has unpacked its copy. */
+function recordHolderReport(
+  { id, row }: Volume,
+  node: string,
+  { leftovers, unpacked }: commands.HolderReport,
+): readonly DomainEvent[] {
+  const known = row.leftovers.find((each) => each.node === node) ?? { folders: [] };
+  const changes = isSameJson(known.folders, leftovers)
+    ? []
+    : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
+  if (row.promotion === null || row.replica?.node !== node || unpacked === undefined) return changes;
+  return [...changes, unpacked === true ? events.VolumePromoted.of(id, {}) : events.VolumePromotionAbandoned.of(id, unpacked)];
+}
+
+/**
+ * A node reports a promotion whose entries a recovery has lost. Until all agents have reported, nothing starts and nothing is set aside,
+ * so the node with the latest promotion has the newest data, and becomes the primary. After that a person decides: {@link choosePrimary}.
+ */
+function recordLostPromotion(world: World, { id, row }: Volume, node: string, epoch: Epoch): Decision {
+  const isLaterPromotion = row.promoted === null || compareEpochs(epoch, row.promoted.epoch) > 0;
+  if (isSettled(world) || row.wanted === "deleted" || !isLaterPromotion) return nothing;
   const user = userOfVolume(world, id);
   const stops =
     user?.row.stop === null && user.row.node !== node ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : [];
   return { events: [events.VolumeReclaimed.of(id, { node, epoch }), ...stops] };
 }
 
-function choice(world: World, volume: Volume, node: string): Decision {
+/** A person decides between the recorded primary and a rival, a node that claims a later promotion. The other one sets its data aside. */
+function choosePrimary(world: World, volume: Volume, node: string): Decision {
   const [{ id, row }, rival] = [volume, rivalOf(world, volume)];
   const hint = `see: aether volume show ${id}`;
   if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
   if (node !== row.node && node !== rival.node)
     return reject("invalid", `the data of ${id} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);
   const user = userOfVolume(world, id);
+  // An instance on the other node writes to the data that loses, and one from before the recovery may have used either.
   const mustStop = user?.row.stop === null && (user.row.node !== node || isInherited(world, user.row.placed.index));
   return {
     events: [
       ...(row.replica === null ? [] : [events.VolumeReplicaDropped.of(id, { unwanted: false })]),
-      // The rival holds it for a moment also if it loses: as a former primary it sets its data aside, and forgets its note.
+      // A rival that loses is the primary for one event: as a former primary it sets its data aside, and drops its claim.
       ...[...new Set([rival.node, node])].map((holder) => events.VolumeReclaimed.of(id, { node: holder, epoch: rival.epoch })),
       ...(mustStop ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : []),
     ],
   };
 }
 
-function holderEvents({ id, row }: Volume, node: string, { leftovers, unpacked }: commands.HolderReport): readonly DomainEvent[] {
-  const known = row.leftovers.find((each) => each.node === node) ?? { folders: [] };
-  const news = isSameJson(known.folders, leftovers) ? [] : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
-  if (row.promotion === null || row.replica?.node !== node || unpacked === undefined) return news;
-  return [...news, unpacked === true ? events.VolumePromoted.of(id, {}) : events.VolumePromotionAbandoned.of(id, unpacked)];
-}
-
-/** The best score wins, but first another failure domain and another rack. */
-function assignment(
+/** Prefers another failure domain than the primary's, then another rack, then the best score. */
+function assignReplica(
   world: World,
   volume: Volume,
   { constraints }: WorkloadSpec,
@@ -149,10 +173,10 @@ function assignment(
   if (tenant !== null) {
     const { reserved, instances } = accountOf(world, "tenant", tenant);
     const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
-    if (excess !== null) return failure(volume, `with a replica, ${excess.detail}`);
+    if (excess !== null) return recordFault(volume, `with a replica, ${excess.detail}`);
   }
   const [rules, labels] = [rulesOf(world, constraints.pool), candidateOf(world, primary)?.profile.labels];
-  const able = Object.entries(bids).flatMap(([node, bid]) => {
+  const eligible = Object.entries(bids).flatMap(([node, bid]) => {
     const candidate = candidateOf(world, node);
     if (node === primary || candidate === undefined || ineligibility(candidate, constraints) !== null) return [];
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
@@ -167,7 +191,11 @@ function assignment(
       ? { node, incarnation, score, distance: 2 * differs("failure-domain") + differs("rack") }
       : [];
   });
-  const [best] = able.toSorted((a, b) => b.distance - a.distance || b.score - a.score);
-  if (best === undefined) return failure(volume, "no other node that can run the workload has room for a replica");
+  const [best] = eligible.toSorted((a, b) => b.distance - a.distance || b.score - a.score);
+  if (best === undefined) return recordFault(volume, "no other node that can run the workload has room for a replica");
   return { events: [events.VolumeReplicaAssigned.of(volume.id, { node: best.node, incarnation: best.incarnation })] };
 }
+
+/** Why there is no replica, or no fresh copy. The same fault is logged once. */
+const recordFault = ({ id, row }: Volume, fault: string): Decision =>
+  row.fault === fault ? nothing : { events: [events.VolumeCopyFailed.of(id, { fault })] };

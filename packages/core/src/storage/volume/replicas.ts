@@ -9,7 +9,13 @@ import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { candidateOf, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
-import { workloadOfVolume, lossOf, answers, promotionRefusal, placementsOf } from "../../workloads/scheduler/volume-failover.ts";
+import {
+  workloadOfVolume,
+  lossOf,
+  isResponding,
+  promotionRefusal,
+  placementsOf,
+} from "../../workloads/scheduler/volume-failover.ts";
 import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
 import { writerOf, type Volume } from "./state.ts";
 
@@ -28,7 +34,11 @@ export const replicationOf = (world: World, id: string): Replication | undefined
 export const promotionOrder = (world: World, { id }: Volume, lossMs: number): DomainEvent =>
   VolumePromotionOrdered.of(id, { lossMs, generation: currentGeneration(world)?.generation ?? 1 });
 
-/** The step that follows from the rows alone, or null. */
+/**
+ * The step that follows from the rows alone, or null.
+ * Invariant: a replica is dropped only while the primary serves, since it may otherwise be the last copy. It is promoted only when the
+ * primary is fenced and the loss is within the spec's `maxLossMs`.
+ */
 export function reviewReplica(world: World, volume: Volume, now: number): DomainEvent | null {
   const { id } = volume;
   const { node, replica, promotion, wanted } = volume.row;
@@ -37,10 +47,10 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
   const [holder, replication, { constraints }] = [candidateOf(world, replica.node), replicationOf(world, id), workload.spec];
   const hasLeft = holder?.incarnation !== replica.incarnation;
   if (promotion !== null)
-    return hasLeft || answers(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
+    return hasLeft || isResponding(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
 
   // Only an instance that serves shows that the primary has the data.
-  if (placementsOf(world, id).some((each) => isReady(world, each)) && answers(world, node)) {
+  if (placementsOf(world, id).some((each) => isReady(world, each)) && isResponding(world, node)) {
     if (replication === undefined) return VolumeReplicaDropped.of(id, { unwanted: true });
     const isOverdue = replica.copy === null || now > replica.copy.asOf + replication.everyMs + overdueMs;
     const isLost = isOverdue && world.get(agents, replica.node)?.row.contact === "lost";

@@ -13,7 +13,7 @@ import type { Constraints, WorkloadSpec } from "../spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
 import { homeOf, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
-import { answers, replicaAdvice } from "./volume-failover.ts";
+import { isResponding, replicaAdvice } from "./volume-failover.ts";
 import { choiceCommand, rivalOf, rivalText } from "./volume-rival.ts";
 import { claimObstacle } from "./volume-claims.ts";
 
@@ -125,7 +125,7 @@ function volumeObstacle(
   const candidate = candidateOf(world, node);
   const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
   if (why === null && node === pinned) return null;
-  const advice = answers(world, node) ? "" : replicaAdvice(world, volume, now);
+  const advice = isResponding(world, node) ? "" : replicaAdvice(world, volume, now);
   return `${id} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
 }
 

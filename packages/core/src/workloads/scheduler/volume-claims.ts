@@ -1,4 +1,10 @@
-/** What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node (docs/internals/storage/volumes.md). */
+/**
+ * What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node
+ * (docs/internals/storage/volumes.md). It stands below `storage`, because a claim is written in the entry that places the instance.
+ *
+ * Invariants: a volume has one writer at a time, and stays with its tenant. A spec never shrinks it or changes its driver or location,
+ * which would lose its data. It is not deleted while an instance reads it.
+ */
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";

@@ -1,4 +1,7 @@
-/** Replicated volumes: what a promotion would lose, and when it may happen (docs/internals/storage/volumes.md). */
+/**
+ * What the promotion of a volume's replica would lose, and when it may happen (docs/internals/storage/volumes.md). It stands below
+ * `storage`, because the scheduler gives it as the reason of an instance that waits.
+ */
 import { agents } from "../../cluster/agent/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -27,21 +30,25 @@ export function lossOf(world: World, { id, row }: Volume, now: number): number |
   return Math.max(0, Math.ceil((ends.length === 0 ? now : Math.max(...ends)) - copy.asOf));
 }
 
-/** Whether the node answers; with an incarnation, whether that box does. */
-export function answers(world: World, node: string, incarnation?: number): boolean {
+/** Whether the node is reachable and not proven off. With an incarnation, it must also be that very host. */
+export function isResponding(world: World, node: string, incarnation?: number): boolean {
   const box = candidateOf(world, node)?.incarnation;
   if (box === undefined || box !== (incarnation ?? box)) return false;
   return world.get(agents, node)?.row.contact === "reachable" && !isProven(world, node, box);
 }
 
-/** Why the replica cannot become the primary now, or null. */
+/**
+ * Why the replica cannot become the primary now, or null.
+ * Invariant: a volume never has two writers. The host that the copy came from must be proven off or be no longer that node, and its
+ * instance must have ended. Silence proves neither.
+ */
 export function promotionRefusal(world: World, volume: Volume): Rejection | null {
   const [{ id }, { node, replica, wanted }, rival] = [volume, volume.row, rivalOf(world, volume)];
   const show = `see: aether volume show ${id}`;
   if (rival !== undefined) return reject("conflict", rivalText(volume, rival), `first: ${choiceCommand(id, rival)}`);
   if (wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, show);
   if (replica === null || replica.copy === null) return reject("conflict", `volume ${id} has no replica with a copy`, show);
-  if (!answers(world, replica.node, replica.incarnation))
+  if (!isResponding(world, replica.node, replica.incarnation))
     return reject(
       "conflict",
       `the replica of ${id} is on ${replica.node}, which does not answer`,

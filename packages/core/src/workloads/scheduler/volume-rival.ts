@@ -1,4 +1,8 @@
-/** After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/storage/volumes.md). */
+/**
+ * After a recovery the row of a volume may name a node from before a promotion or a restore (docs/internals/storage/volumes.md).
+ *
+ * Invariant: while two nodes may have the newest data, no instance starts on the volume and nothing is copied over either.
+ */
 import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";

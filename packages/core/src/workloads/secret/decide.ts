@@ -5,10 +5,11 @@ import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { tenants } from "../tenant/state.ts";
+import type { SecretGrant } from "../../kernel/domain.ts";
 import { announce } from "./announce.ts";
 import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
-import { usersOf, type SecretGrant } from "./grants.ts";
+import { usersOf } from "./grants.ts";
 import { ownerOf } from "./names.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 

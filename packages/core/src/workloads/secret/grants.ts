@@ -6,13 +6,7 @@ import { placements } from "../placement/state.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
-
-export interface SecretGrant {
-  /** The paths that this agent may fetch now. A tenant's begin with `tenants/NAME/` (`inTenant`). */
-  pathsFor(world: World, agent: string): readonly string[];
-  /** What names this path, as "workload web". While anything does, removing the secret takes force. */
-  usersOf(world: World, path: string): readonly string[];
-}
+import type { SecretGrant } from "../../kernel/domain.ts";
 
 export const workloadGrant: SecretGrant = {
   pathsFor: (world, agent) =>

@@ -1,8 +1,8 @@
 import { defineNoun, type Noun } from "../../kernel/noun.ts";
+import type { SecretGrant } from "../../kernel/domain.ts";
 import { secretBackup } from "./backup.ts";
 import { secretController, secretRules } from "./decide.ts";
 import { secretEvents } from "./events.ts";
-import type { SecretGrant } from "./grants.ts";
 import { secretRoutes } from "./routes.ts";
 import { evolveSecret, secrets } from "./state.ts";
 

@@ -5,8 +5,9 @@ import type { Stored, World } from "../../kernel/world.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
+import type { SecretGrant } from "../../kernel/domain.ts";
 import { reactionOf } from "./announce.ts";
-import { usersOf, type SecretGrant } from "./grants.ts";
+import { usersOf } from "./grants.ts";
 import type { SecretListed, SecretShown } from "./routes.ts";
 import { secrets, type SecretRow } from "./state.ts";
 

@@ -2,7 +2,6 @@
 import { parseSecretReference } from "@aether/core/internal/config/references";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { secretGrants } from "@aether/core/internal/secret-grants";
 import { noStore } from "@aether/core/internal/workloads/secret-store/decide";
 import { secretStoreRoutes } from "@aether/core/internal/workloads/secret-store/routes";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
@@ -12,6 +11,7 @@ import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { pathFor, secretRoutes, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { secretGrants } from "@aether/core/internal/registry";
 import { readPoint, submitCommand, type Asked, type Consistency, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import type { Keys } from "./keyring.ts";

@@ -3,7 +3,6 @@ import { describe, expect, it } from "vitest";
 import { FencingSet } from "@aether/core/internal/fencing/levels/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
-import { secretGrants } from "@aether/core/internal/secret-grants";
 import { vaultSample } from "@aether/core/internal/workloads/secret-store/testing/samples";
 import { reactionRefusal } from "@aether/core/internal/workloads/secret/announce";
 import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
@@ -15,6 +14,7 @@ import { sealedSample } from "@aether/core/internal/workloads/secret/testing/sam
 import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
 import { memberOf, operator, readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { secretGrants } from "@aether/core/internal/registry";
 import { caKeys, SecretMarket } from "./testing/secret-market.ts";
 
 const tiny = { resources: { cpuMillis: 1, memoryBytes: 1024 * 1024, diskBytes: 0 } };

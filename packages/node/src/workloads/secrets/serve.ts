@@ -4,10 +4,10 @@ import { parseSecretReference, type SecretReference } from "@aether/core/interna
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { World } from "@aether/core/internal/kernel/world";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
-import { secretGrants } from "@aether/core/internal/secret-grants";
 import { fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import { secretGrants } from "@aether/core/internal/registry";
 import { firstFrame } from "../../agent/workloads/streams/hop.ts";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";

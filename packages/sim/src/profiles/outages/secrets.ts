@@ -1,9 +1,9 @@
 /** The members' side of secrets: one that an operator changes now and then, and a model of the service that gives it to agents. */
-import { secretGrants } from "@aether/core/internal/secret-grants";
 import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { seal, unseal, type SealingKey } from "@aether/node/internal/workloads/secrets/seal";
+import { secretGrants } from "@aether/core/internal/registry";
 import type { Box, WorkHost } from "../cluster/agents/box.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { insist } from "../../cluster/newcomers.ts";

@@ -1,15 +1,15 @@
 /** What members use secrets for themselves. It grants agents nothing, and keeps such a secret from being removed by mistake. */
-import { chassisTable } from "./fencing/chassis/state.ts";
-import { fencings } from "./fencing/levels/state.ts";
-import type { Stored } from "./kernel/world.ts";
-import { oidcProviders } from "./identity/login/provider.ts";
-import { metricsExports } from "./monitoring/metrics-export/state.ts";
-import { receivers } from "./monitoring/receiver/state.ts";
-import { secretStores } from "./workloads/secret-store/state.ts";
-import type { SecretGrant } from "./workloads/secret/grants.ts";
-import { purposeOf } from "./workloads/secret/names.ts";
-import { feeds } from "./delivery/discovery/state.ts";
-import { referencesIn } from "./workloads/spec/secrets.ts";
+import { chassisTable } from "../../fencing/chassis/state.ts";
+import { fencings } from "../../fencing/levels/state.ts";
+import type { Stored } from "../../kernel/world.ts";
+import { oidcProviders } from "../../identity/login/provider.ts";
+import { metricsExports } from "../../monitoring/metrics-export/state.ts";
+import { receivers } from "../../monitoring/receiver/state.ts";
+import { secretStores } from "../secret-store/state.ts";
+import type { SecretGrant } from "../../kernel/domain.ts";
+import { purposeOf } from "./names.ts";
+import { feeds } from "../../delivery/discovery/state.ts";
+import { referencesIn } from "../spec/secrets.ts";
 
 export const memberSecretUsers: SecretGrant = {
   pathsFor: () => [],

@@ -1,0 +1,15 @@
+import type { Domain } from "../kernel/domain.ts";
+import { agentToken } from "./agent-token/agent-token.ts";
+import { agent } from "./agent/agent.ts";
+import { backup } from "./backup-job/backup.ts";
+import { instanceCondition } from "./cloud-instance-condition/instance-condition.ts";
+import { instance } from "./cloud-instance/instance.ts";
+import { cluster } from "./cluster/cluster.ts";
+import { generation } from "./generation/generation.ts";
+import { node } from "./member/node.ts";
+import { setting } from "./setting/setting.ts";
+import { upgrade } from "./upgrade/upgrade.ts";
+
+export const clusterDomain: Domain = {
+  nouns: [cluster, node, setting, backup, instance, instanceCondition, upgrade, agentToken, agent, generation],
+};

@@ -1,0 +1,9 @@
+import type { Domain } from "../kernel/domain.ts";
+import { dashboard } from "./dashboard-login/dashboard.ts";
+import { login, oidc } from "./login/login.ts";
+import { operator } from "./operator/operator.ts";
+import { rotation, rotationReceipt } from "./rotation/rotation.ts";
+
+export const identityDomain: Domain = {
+  nouns: [operator, rotation, rotationReceipt, oidc, login, dashboard],
+};

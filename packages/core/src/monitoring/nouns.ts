@@ -1,0 +1,13 @@
+import type { Domain } from "../kernel/domain.ts";
+import { alert, silence } from "./alert/nouns.ts";
+import { verdictRoutes } from "./health/routes.ts";
+import { metricsExport } from "./metrics-export/metrics-export.ts";
+import { overviewRoutes } from "./overview/routes.ts";
+import { receiver } from "./receiver/receiver.ts";
+import { telemetryRoutes } from "./telemetry/routes.ts";
+import { threshold } from "./threshold/threshold.ts";
+
+export const monitoringDomain: Domain = {
+  nouns: [metricsExport, alert, silence, threshold, receiver],
+  routes: [verdictRoutes, overviewRoutes, telemetryRoutes],
+};

@@ -1,0 +1,9 @@
+import type { Domain } from "../kernel/domain.ts";
+import { volumeCatalog, volumeJob } from "./backup/nouns.ts";
+import { volumeJobGrant } from "./job/grant.ts";
+import { volume } from "./volume/volume.ts";
+
+export const storageDomain: Domain = {
+  nouns: [volume, volumeJob, volumeCatalog],
+  secretGrants: [volumeJobGrant],
+};

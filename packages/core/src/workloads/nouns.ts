@@ -1,0 +1,19 @@
+import type { Domain } from "../kernel/domain.ts";
+import { artifact } from "./artifact/artifact.ts";
+import { access } from "./exec/access.ts";
+import { placement } from "./placement/placement.ts";
+import { pool } from "./pool/pool.ts";
+import { rebalanceRoutes } from "./rebalance/routes.ts";
+import { auction } from "./scheduler/nouns.ts";
+import { secretStore } from "./secret-store/secret-store.ts";
+import { secretVersion } from "./secret-version/secret-version.ts";
+import { workloadGrant } from "./secret/grants.ts";
+import { memberSecretUsers } from "./secret/member-users.ts";
+import { tenant } from "./tenant/tenant.ts";
+import { workload } from "./workload/workload.ts";
+
+export const workloadsDomain: Domain = {
+  nouns: [access, artifact, pool, tenant, workload, placement, auction, secretStore, secretVersion],
+  routes: [rebalanceRoutes],
+  secretGrants: [workloadGrant, memberSecretUsers],
+};
