@@ -1,5 +1,6 @@
 /** The edge between the local provider's plain async code and effects. */
 import { tryPromise, type Effect } from "effect/Effect";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { CloudFailure } from "../contract/failure.ts";
 import type { CloudError } from "../contract/provider.ts";
 import { errnoOf } from "./durable-file.ts";
@@ -11,7 +12,7 @@ export const call = <A>(op: string, run: () => Promise<A>): Effect<A, CloudError
 
 function asCloudError(op: string, error: unknown): CloudError {
   if (error instanceof CloudFailure) return error.error;
-  const context = { provider: "local", op, message: error instanceof Error ? error.message : String(error) } as const;
+  const context = { provider: "local", op, message: errorText(error) } as const;
   const code = errnoOf(error);
   if (error instanceof BadRecord) return { _tag: "Protocol", ...context };
   if (code === undefined) throw error;

@@ -6,6 +6,7 @@ import {
   type MemberFrame,
 } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
@@ -250,7 +251,7 @@ export class Agent {
       answer = { t: "answer", id, body: await respond(body, withinMs) };
       if (Buffer.byteLength(JSON.stringify(answer)) > agentFrameBytesMax) throw new Error("the answer is too large");
     } catch (error) {
-      answer = { t: "answer", id, fault: messageOf(error) };
+      answer = { t: "answer", id, fault: errorText(error) };
     }
     // In another session the id means another question.
     if (session === this.#sessionEpoch) this.#uplink.send(answer);
@@ -277,8 +278,8 @@ export class Agent {
         if (next.identity !== this.#stored.identity) await this.#p.saveIdentity(next.identity);
         if (next.view !== this.#stored.view) await this.#p.saveView(next.view);
       } catch (error) {
-        if (messageOf(error) !== this.#saveFault) this.#p.log.warn("not-saved", { why: messageOf(error) });
-        this.#saveFault = messageOf(error);
+        if (errorText(error) !== this.#saveFault) this.#p.log.warn("not-saved", { why: errorText(error) });
+        this.#saveFault = errorText(error);
         this.report();
         await new Promise<void>((resume) => this.#p.clock.after(saveAgainMs, resume));
         continue;
@@ -307,4 +308,3 @@ export class Agent {
 }
 
 const epochText = ({ generation, index }: Epoch): string => `${generation}/${index}`;
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Redacted } from "effect/Redacted";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { asError } from "@aether/core/internal/kernel/text/error-text";
 import type { TlsMaterial } from "../base/pki/tls.ts";
 import { serveRoutes } from "./listen.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";
@@ -51,7 +52,7 @@ const exit = (code: ExitCode): never => process.exit(code);
 
 async function run(daemon: Aetherd, log: Log): Promise<ExitCode> {
   process.on("uncaughtException", (error) => daemon.fatal(error));
-  process.on("unhandledRejection", (cause) => daemon.fatal(cause instanceof Error ? cause : new Error(String(cause))));
+  process.on("unhandledRejection", (cause) => daemon.fatal(asError(cause)));
   obeySignals(daemon, log);
   const stalls = watchStalls(
     stallLogMs,

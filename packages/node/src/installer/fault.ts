@@ -1,3 +1,5 @@
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+
 /** A failure that another attempt would meet again. It is shown on the console, and ends the plan. */
 export class InstallFault extends Error {
   readonly hint: string;
@@ -9,4 +11,4 @@ export class InstallFault extends Error {
 }
 
 export const faultText = (error: unknown): string =>
-  error instanceof InstallFault ? `${error.message}; ${error.hint}` : error instanceof Error ? error.message : String(error);
+  error instanceof InstallFault ? `${error.message}; ${error.hint}` : errorText(error);

@@ -1,4 +1,5 @@
 /** Makes a schedule happen to a cluster. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { memberFacts } from "@aether/node/internal/testing/cluster-facts";
 import type { TestNode } from "@aether/node/internal/testing/cluster-harness";
 import { makeStream, type Stream } from "../world/stream.ts";
@@ -55,7 +56,7 @@ export class Faults {
   #start(happening: Happening): void {
     const work = this.#happen(happening)
       .catch((error: unknown) => {
-        this.incidents.push(`${happening.kind}: ${error instanceof Error ? error.message : String(error)}`);
+        this.incidents.push(`${happening.kind}: ${errorText(error)}`);
       })
       .finally(() => this.#under.delete(work));
     this.#under.add(work);

@@ -4,6 +4,7 @@
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { memberFacts } from "@aether/node/internal/testing/cluster-facts";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { clientTls } from "@aether/node/internal/base/pki/tls";
@@ -108,7 +109,7 @@ class Round {
       await this.#cluster.form();
     } catch (error) {
       // Other tests look at how clusters form. Here nothing has been learnt yet.
-      const finding = { rule: "the cluster forms", detail: messageOf(error) };
+      const finding = { rule: "the cluster forms", detail: errorText(error) };
       return { verdict: "inconclusive", findings: [finding], warmPerS: 0, evidence: null };
     }
     await this.#startLoad();
@@ -122,7 +123,7 @@ class Round {
     try {
       await this.#recover();
     } catch (error) {
-      const finding = { rule: "a healed cluster works again", detail: messageOf(error) };
+      const finding = { rule: "a healed cluster works again", detail: errorText(error) };
       return { verdict: "broken", findings: [finding, ...this.#incidents().map(asFinding)], warmPerS, evidence: null };
     }
     const evidence = await this.#gather();
@@ -215,7 +216,6 @@ class Round {
   }
 }
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 const asFinding = (detail: string): Finding => ({ rule: "no incident", detail });
 
 /** Writes schedule, timeline and evidence beside the daemons' logs and data, and gives the folder. */

@@ -1,6 +1,7 @@
 /** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { asError } from "@aether/core/internal/kernel/text/error-text";
 import type { OpenSwitch } from "@aether/node/internal/fencing/devices/power-switch";
 import type { NodeController } from "@aether/node/internal/cluster/runner/controller";
 import type { Liveness } from "@aether/node/internal/cluster/agent-sessions/liveness";
@@ -185,7 +186,7 @@ export class Cluster {
   }
 
   failed(error: unknown): void {
-    this.violation ??= error instanceof Error ? error : new Error(String(error));
+    this.violation ??= asError(error);
   }
 
   /** A process ends itself. Only its disk may make it. */

@@ -5,6 +5,7 @@
 import { rename, rm } from "node:fs/promises";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { EntryId, LogView, SnapMeta, SnapshotStore } from "@aether/raft/internal/types";
 import { isEnvironment } from "../log/folder.ts";
 import { noPace } from "../pace.ts";
@@ -83,7 +84,7 @@ export async function openStateOn(
   const opened = await openFolder(folder).catch(async (error: unknown) => {
     if (!isDamage(error)) throw error;
     await folders.setAside(options.dir);
-    options.onRecovered?.(error instanceof Error ? error.message : String(error));
+    options.onRecovered?.(errorText(error));
     return openFolder(folder);
   });
   const { disk } = opened;

@@ -8,6 +8,7 @@
  * buffers are its own again when append() resolves.
  */
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { asError } from "@aether/core/internal/kernel/text/error-text";
 import type {
   AppendBatch,
   Entry,
@@ -81,7 +82,7 @@ export class DurableLog implements LogStorage {
 
   /** Marks the log dead: what it knows can no longer be trusted, and every later call rejects. */
   fail(cause: unknown): LogFailed {
-    this.#failure ??= cause instanceof Error ? cause : new Error(String(cause));
+    this.#failure ??= asError(cause);
     return new LogFailed(
       `the log is dead: ${this.#failure.message}. End the process; it recovers from disk when started again.`,
       {

@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml-text";
 import { stringify } from "smol-toml";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { exit, Failure } from "../terminal/failure.ts";
 import { suggest } from "../terminal/suggest.ts";
 import { homePath, readTextIfThere } from "../terminal/text-file.ts";
@@ -39,7 +40,7 @@ export async function readContexts(home: string): Promise<Contexts> {
   try {
     return decode(parsed.tree);
   } catch (error) {
-    throw new Failure(exit.failed, `${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`, hint);
+    throw new Failure(exit.failed, `${path} cannot be read: ${errorText(error)}`, hint);
   }
 }
 

@@ -1,4 +1,5 @@
 /** What the computer refuses (a full disk, a folder that may not be written, too many open files), in words and with what to do. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { explainMissingModule } from "@aether/node/internal/base/process/missing-module";
 import { exit, Failure } from "./failure.ts";
 
@@ -25,8 +26,7 @@ const faults: Readonly<Record<string, readonly [words: string, hint: string]>> =
 };
 
 /** The words for an error of the file system; those of any other error as they are. */
-export const faultText = (error: unknown): string =>
-  faults[codeOf(error) ?? ""]?.[0] ?? (error instanceof Error ? error.message : String(error));
+export const faultText = (error: unknown): string => faults[codeOf(error) ?? ""]?.[0] ?? errorText(error);
 
 const verbs: Readonly<Record<string, string>> = {
   mkdir: "make the folder",

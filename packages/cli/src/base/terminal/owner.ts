@@ -5,6 +5,7 @@
 import { statSync } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname } from "node:path";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { exit, Failure } from "./failure.ts";
 
 /** Becomes the owner of `home`, or of the folder in which that will be made. Says so in words, or gives null where there is nothing to do. */
@@ -15,7 +16,7 @@ export function actAsOwner(home: string): string | null {
   try {
     becomeUser(uid, gid);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorText(error);
     throw new Failure(
       exit.failed,
       `${home} belongs to user ${uid}, and root cannot act as that user here: ${why}`,

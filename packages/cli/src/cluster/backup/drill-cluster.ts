@@ -12,6 +12,7 @@ import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { fencings } from "@aether/core/internal/fencing/levels/state";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { registry } from "@aether/core/internal/registry";
 import { mirror, MirrorFault } from "@aether/node/internal/cluster/backup/mirror";
 import { RepositoryHome, type RepositoryListing } from "@aether/node/internal/cluster/backup/repository-home";
@@ -217,7 +218,7 @@ async function* bytesOf(api: Api, path: string): AsyncIterable<Uint8Array> {
   try {
     yield* bytes;
   } catch (error) {
-    throw new Failure(exit.notReady, error instanceof Error ? error.message : String(error), "try again");
+    throw new Failure(exit.notReady, errorText(error), "try again");
   }
 }
 

@@ -10,6 +10,7 @@ import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-
 import { releaseInstance } from "@aether/cloud/internal/local/release";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { FinishedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type JournalNode } from "../../base/home/journal.ts";
@@ -69,7 +70,7 @@ export async function goOn(pending: GoingOn): Promise<Recovery> {
       progress.done(detail);
       return result;
     } catch (error) {
-      progress.failed(error instanceof Error ? error.message : String(error));
+      progress.failed(errorText(error));
       throw error;
     }
   };

@@ -1,5 +1,6 @@
 /** Members that run on this computer, told by their processes and by who has their data folders open. */
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isFolderOpen } from "@aether/store/internal/log/open";
 import { localProvider } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
@@ -17,7 +18,7 @@ export function localProcesses(cluster: string, folder: ClusterFolder): ProcessO
     try {
       return (await isFolderOpen(data)) ? `runs: a process has ${data} open` : null;
     } catch (error) {
-      return `may run: ${data} cannot be looked at (${error instanceof Error ? error.message : String(error)})`;
+      return `may run: ${data} cannot be looked at (${errorText(error)})`;
     }
   };
   // Two looks at a folder at once would take each other for its daemon.

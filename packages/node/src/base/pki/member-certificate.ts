@@ -3,6 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isRefusal, readIdentity } from "./certificate-identity.ts";
 import type { ClusterCa } from "./cluster-ca.ts";
 import { MemberTrust, pathOf, type NextKey, type TrustConfiguration as Configuration } from "./member-trust.ts";
@@ -118,7 +119,7 @@ export class MemberCertificate implements TlsMaterial {
       await this.#renew(path);
       this.fault = null;
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = errorText(error);
       if (why !== this.fault) this.#log.warn("certificate-not-renewed", { why });
       this.fault = why;
     }

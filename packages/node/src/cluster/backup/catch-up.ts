@@ -3,6 +3,7 @@
  * moment later, and a quorum may hold a commit that this member has not fetched yet.
  */
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
 import { holds, lookAt, type PeerCopy } from "./copies.ts";
@@ -105,7 +106,7 @@ export class CatchUp {
       try {
         if (await this.#fetch(peer)) return null;
       } catch (error) {
-        why = `${peer.node}: ${error instanceof Error ? error.message : String(error)}`;
+        why = `${peer.node}: ${errorText(error)}`;
       }
     }
     const names = holders.map(({ peer }) => peer.node);

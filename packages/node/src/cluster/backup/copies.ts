@@ -1,5 +1,6 @@
 /** The copies of the repository among the members: who holds a commit, and how a new leader comes by what was recorded last. */
 import { memberByNumber } from "@aether/core/internal/cluster/member/state";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { NodeId } from "@aether/raft/internal/types";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
@@ -56,7 +57,7 @@ export async function settleLine(
       await mirror(home, peer.source, listing);
       return "";
     } catch (error) {
-      fault = `; ${peer.node}: ${error instanceof Error ? error.message : String(error)}`;
+      fault = `; ${peer.node}: ${errorText(error)}`;
     }
   }
   if (patient && (fault !== "" || seen.some(({ listing }) => listing === null))) return null;

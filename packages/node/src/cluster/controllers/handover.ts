@@ -1,4 +1,5 @@
 /** Handing leadership to somebody else before this member goes away, so that nobody waits for an election. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/internal/types";
 
 /** The voter that could lead soonest: heard from lately, and furthest along. Undefined when there is none, or we do not lead. */
@@ -26,6 +27,6 @@ export async function handOver(
     await raft.transfer(to, deadlineMs);
     return { to };
   } catch (error) {
-    return { failed: error instanceof Error ? error.message : String(error) };
+    return { failed: errorText(error) };
   }
 }

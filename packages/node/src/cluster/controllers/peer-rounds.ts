@@ -2,6 +2,7 @@
  * Once a second each member hears the others' peer statuses: it learns watermarks, compares digests, and finds out whether it still
  * belongs. Rounds never overlap, and a round that hears nobody changes nothing.
  */
+import { asError } from "@aether/core/internal/kernel/text/error-text";
 import type { CoreStatus, NodeId } from "@aether/raft/internal/types";
 import type { EventStore } from "@aether/store/internal/types";
 import { watermarksOfLeader, type Watermarks } from "../member/watermarks.ts";
@@ -38,7 +39,7 @@ export function startPeerRounds(o: PeerRoundsOptions): () => void {
     if (busy) return;
     busy = true;
     void runRound(o, () => stopped)
-      .catch((error: unknown) => o.onError(error instanceof Error ? error : new Error(String(error))))
+      .catch((error: unknown) => o.onError(asError(error)))
       .finally(() => (busy = false));
   }, roundMs);
   return () => {

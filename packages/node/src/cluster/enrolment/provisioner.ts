@@ -1,6 +1,7 @@
 /** The provisioner's side of an enrolment: dials a machine that it had made, and makes a node of it. */
 import { X509Certificate, type KeyObject } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isRefusal, readIdentity } from "../../base/pki/certificate-identity.ts";
 import { keyFingerprint, type JoinFile } from "./join-file.ts";
 import { dial, OneSocket, post } from "./exchange.ts";
@@ -74,7 +75,7 @@ async function meet(e: Enrol): Promise<Met> {
     return await introduce(e, certificate.publicKey, agent, within);
   } catch (error) {
     if (error instanceof EnrolmentFailed) throw error;
-    return { silent: error instanceof Error ? error.message : String(error) };
+    return { silent: errorText(error) };
   } finally {
     agent.destroy();
     socket.destroy();

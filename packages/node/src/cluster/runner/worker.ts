@@ -1,5 +1,6 @@
 /** One started controller: collects its wake-ups, runs one pass at a time, and repeats the wake-ups of passes that failed. */
 import type { Command } from "@aether/core/internal/kernel/command";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Log } from "../../base/process/log.ts";
@@ -158,7 +159,7 @@ export class Worker {
   }
 
   #report(error: unknown): void {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorText(error);
     this.#p.log.error("controller-failed", { controller: this.controller.name, message });
     this.#p.onError?.(error);
   }

@@ -2,6 +2,7 @@
 import { memberRoutes } from "@aether/core/internal/api/member-routes";
 import { clusterRoutes, type BootstrapRequest } from "@aether/core/internal/cluster/cluster/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { OperationDeps } from "../gateway/operations.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { beginOwnDisruption, restartMs } from "../upgrade/own-disruption.ts";
@@ -53,7 +54,7 @@ async function keepToken(
   try {
     return { changed: await d.settings.setToken(token, remote) };
   } catch (error) {
-    const message = `the token cannot be written: ${error instanceof Error ? error.message : String(error)}`;
+    const message = `the token cannot be written: ${errorText(error)}`;
     return reject("not_ready", message, "look at the folder of this member's configuration");
   }
 }

@@ -2,6 +2,7 @@
  * Takes one snapshot at a time from one peer. What has arrived outlives the connection, in the store's one partial:
  * whoever offers the very same snapshot next goes on from there. Everything that touches it happens in one lane, in order.
  */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { NodeId, SnapMeta, SnapshotStore, SnapshotWriter, Term } from "@aether/raft/internal/types";
 import type { InboundSocket } from "./inbound.ts";
 import { decodeChunk, encodeWord, parseWord, type Chunk, type SnapshotWord } from "./snapshot-words.ts";
@@ -120,7 +121,7 @@ export class SnapshotReceiver {
   }
 
   async #failed(socket: InboundSocket, stream: number, meta: SnapMeta, error: unknown): Promise<void> {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorText(error);
     this.#stream = null;
     await this.#abort();
     this.#o.onFailed(socket.from, meta, why);

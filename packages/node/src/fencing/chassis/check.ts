@@ -12,6 +12,7 @@ import {
   type ChassisRow,
 } from "@aether/core/internal/fencing/chassis/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import type { ControllerContext } from "../../cluster/runner/controller.ts";
 import { bladeIn, type Blade, type Enclosure, type OpenEnclosure, type Trunk } from "./driver.ts";
@@ -150,5 +151,5 @@ const cut = (text: string): string => text.slice(0, wordsMax).toWellFormed();
 
 function faultOf(error: unknown): string {
   if (error instanceof Overtaken) throw error;
-  return cut(error instanceof Error ? error.message : String(error));
+  return cut(errorText(error));
 }

@@ -1,4 +1,5 @@
 /** Waits for a switch to carry out an order. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
 import { isRefused } from "../bmc/session.ts";
 import type { PowerReading, PowerSwitch } from "../devices/power-switch.ts";
@@ -29,7 +30,7 @@ export async function awaitPower(
 export const tryReading = (power: PowerSwitch, signal: AbortSignal) =>
   power.read().catch((error: unknown) => {
     if (signal.aborted || isRefused(error, 401, 403)) throw error;
-    return { power: "failed", evidence: error instanceof Error ? error.message : String(error) } as const;
+    return { power: "failed", evidence: errorText(error) } as const;
   });
 
 /** Until an abort, or at least so long: timers can fire early. */

@@ -9,6 +9,7 @@ import type { Step } from "@aether/core/internal/fencing/fence/steps";
 import { readingsApartMs } from "@aether/core/internal/fencing/fence/times";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import type { ControllerContext } from "../../cluster/runner/controller.ts";
@@ -55,7 +56,7 @@ export class LevelRun {
       await failpoints.at?.("afterFenceProof");
     } catch (error) {
       if (error instanceof Overtaken || this.#signal.aborted) return;
-      const evidence = error instanceof Error ? error.message : String(error);
+      const evidence = errorText(error);
       await this.#p.submit(FailFenceLevel.of(this.#node, { step: this.#step.step, evidence }));
     } finally {
       await power?.close();

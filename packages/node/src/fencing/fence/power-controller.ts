@@ -5,6 +5,7 @@ import { members } from "@aether/core/internal/cluster/member/state";
 import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/internal/fencing/power/commands";
 import { settlesAt } from "@aether/core/internal/fencing/power/settling";
 import { powers, switchesOf, type PowerRow } from "@aether/core/internal/fencing/power/state";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
 import { awaitPower, pollMs, sleep } from "./await-power.ts";
 import { bootControlOf, bootOnce } from "./boot-once.ts";
@@ -88,7 +89,7 @@ class PowerRun {
         return await this.#switch(power, level.type);
       } catch (error) {
         if (this.#abort.signal.aborted) return;
-        failures.push(`${level.type}: ${error instanceof Error ? error.message : String(error)}`);
+        failures.push(`${level.type}: ${errorText(error)}`);
         if (this.#row.action === "reset" && this.#isOrdered)
           return await this.#fail(`the reset may have happened, so it is not repeated; ${failures.at(-1)}`);
       } finally {

@@ -2,6 +2,7 @@
 import { leaseWaitOf } from "@aether/core/internal/fencing/fence/steps";
 import type { LeaseLevel, PowerLevel } from "@aether/core/internal/fencing/levels/levels";
 import { levelsOf } from "@aether/core/internal/fencing/levels/state";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import type { FencePorts } from "./level-run.ts";
@@ -46,7 +47,7 @@ async function readPower(open: () => Promise<PowerSwitch>): Promise<PowerReading
     device = await open();
     return await device.read();
   } catch (error) {
-    return { power: "unknown", evidence: error instanceof Error ? error.message : String(error) };
+    return { power: "unknown", evidence: errorText(error) };
   } finally {
     await device?.close();
   }

@@ -18,6 +18,7 @@ import {
   type RotationRow,
 } from "@aether/core/internal/identity/rotation/state";
 import { authoritiesHeader, duties, isRunning } from "@aether/core/internal/identity/rotation/transitions";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import { caPin, casIn, issuerIn } from "../../base/pki/ca-bundle.ts";
@@ -119,7 +120,7 @@ export class RotationService {
       if (row === undefined) this.#abandonIfStuck();
       this.#fault = "";
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = errorText(error);
       if (why !== this.#fault) this.#p.log.error("rotation-failed", { why, next: "it is tried again every second" });
       this.#fault = why;
     }

@@ -6,6 +6,7 @@ import {
   RaiseInstanceCondition,
   ResolveInstanceCondition,
 } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { planNodes, type Call, type FleetSettings, type Observation } from "@aether/core/internal/maintenance/provisioning/plan";
 import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { WantInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
@@ -208,7 +209,7 @@ export class FleetExecutor {
       await this.#record(key, outcome);
     } catch (error) {
       if (signal.aborted) return;
-      this.#p.log.error("fleet-failed", { what: key, message: error instanceof Error ? error.message : String(error) });
+      this.#p.log.error("fleet-failed", { what: key, message: errorText(error) });
       this.#wait(key, againMs);
     }
   }

@@ -1,3 +1,4 @@
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { TaskRecord } from "./ports.ts";
 
@@ -29,7 +30,7 @@ export const isLaunched = ({ stage }: TaskRecord): boolean => stage === "launchi
 
 /** One line that leaves room for more in a report's message. */
 export const reasonOf = (error: unknown): string =>
-  (error instanceof Error ? error.message : String(error))
+  errorText(error)
     .replaceAll(/\p{Cc}+/gu, " ")
     .slice(0, 380)
     .trim()
