@@ -3,6 +3,7 @@
  * twice, and at nothing else; providers only classify.
  */
 import { toMillis } from "effect/Duration";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { CloudFailure } from "../contract/failure.ts";
 import type { CloudError } from "../contract/provider.ts";
 import type { Clock, Random } from "./clock.ts";
@@ -40,7 +41,7 @@ export function isRepeatable(error: CloudError, idempotent: boolean): boolean {
 
 /** Half of the wait is certain and half is chance, so that those who failed together do not come back together. */
 export const backOffMs = (policy: RetryPolicy, tried: number, random: Random): number => {
-  const whole = Math.min(policy.longestMs, policy.firstMs * 2 ** (tried - 1));
+  const whole = backoffMs(policy.firstMs, tried - 1, policy.longestMs);
   return Math.round(whole / 2 + (random() * whole) / 2);
 };
 

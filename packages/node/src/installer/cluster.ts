@@ -1,4 +1,5 @@
 /** The cluster as the installer sees it: calls that are repeated over all members, for a limited time. */
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { CallAnswer, CallName, CallRequest } from "@aether/core/internal/metal/install-protocol/calls";
 import { isPassing, isRefused, type CallRefusal, type InstallClient } from "./client.ts";
 
@@ -23,7 +24,7 @@ export interface ClusterPorts {
 const triesMax = 100;
 /** Two hours. Without these calls an attempt never ends for the cluster, so an installer that gives one up reboots. */
 const [attemptTriesMax, attemptCalls] = [1_200, new Set<CallName>(["begin", "step", "certify", "receipt"])];
-export const pauseMs = (tries: number, maxMs = 8_000): number => (0.5 + Math.random() / 2) * Math.min(maxMs, 250 * 2 ** tries);
+export const pauseMs = (tries: number, maxMs = 8_000): number => (0.5 + Math.random() / 2) * backoffMs(250, tries, maxMs);
 
 export class Cluster {
   /** What the cluster calls this machine, once it has answered. */

@@ -1,4 +1,5 @@
 /** The times and counts of the lifecycle. Those of 30 minutes are Ironic's defaults; five attempts and twenty slots are Metal3's. */
+import { backoffMs } from "../../kernel/backoff.ts";
 import type { World } from "../../kernel/world.ts";
 import { settings } from "../../cluster/setting/state.ts";
 
@@ -24,7 +25,7 @@ export const stepsMax = 100;
 export const inventoriesKept = 20;
 
 /** The pause after failed attempt number `attempt`. */
-export const retryMs = (attempt: number): number => 5_000 * 2 ** (attempt - 1);
+export const retryMs = (attempt: number): number => backoffMs(5_000, attempt - 1);
 
 export const slotsSetting = "machine_installs_max";
 

@@ -1,4 +1,5 @@
 /** An alert that comes and goes stays for longer each time, so that it writes few events. */
+import { backoffMs } from "../../kernel/backoff.ts";
 import type { AlertRow } from "./state.ts";
 
 const [windowMs, risesFree] = [6 * 3_600_000, 3];
@@ -6,5 +7,5 @@ const [windowMs, risesFree] = [6 * 3_600_000, 3];
 /** How long it must be better before the row follows: 2 minutes at the fourth rise in six hours, doubling to 32. Else 0. */
 export function flapHoldMs({ rises }: Pick<AlertRow, "rises">): number {
   const recent = rises.filter((at) => at > (rises.at(-1) ?? 0) - windowMs).length;
-  return recent <= risesFree ? 0 : 60_000 * 2 ** (recent - risesFree);
+  return recent <= risesFree ? 0 : backoffMs(60_000, recent - risesFree);
 }

@@ -1,5 +1,6 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
 import { agents } from "../../cluster/agent/state.ts";
+import { backoffMs } from "../../kernel/backoff.ts";
 import type { Reason } from "../auction/reasons.ts";
 import { unprovenText } from "../placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
@@ -65,7 +66,7 @@ export function vacancyOf(
   const isRefusal = (row: PlacementRow): boolean =>
     row.run === run && row.revision === revision && (row.ended === "refused" || (row.retired && active.length > 0));
   const refusals = last !== undefined && isRefusal(last.row) ? (last.row.refusals ?? 0) + 1 : 0;
-  const until = (last?.row.since ?? 0) + Math.min(refusedMsMax, refusedMs * 2 ** (refusals - refusalsAtOnce));
+  const until = (last?.row.since ?? 0) + backoffMs(refusedMs, refusals - refusalsAtOnce, refusedMsMax);
   if (refusals >= refusalsAtOnce && now < until)
     return {
       reason: "refused",

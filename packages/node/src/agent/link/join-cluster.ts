@@ -2,6 +2,7 @@
 import { createPublicKey } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { AgentFolder } from "../folder.ts";
 import { addedAddresses, nameOfHost, type JoinSettings } from "./join-settings.ts";
 import { isFinal, joinOnce, type JoinRefusal } from "./join.ts";
@@ -35,7 +36,7 @@ export async function joinCluster(
       if (last?.reason !== "foreign") last = result;
       onRetry(result);
     }
-    const pause = (0.5 + Math.random() / 2) * Math.min(pauseMs.max, pauseMs.first * 2 ** round);
+    const pause = (0.5 + Math.random() / 2) * backoffMs(pauseMs.first, round, pauseMs.max);
     await sleep(pause, undefined, { signal }).catch(() => undefined);
   }
 }

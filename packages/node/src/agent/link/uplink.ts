@@ -8,6 +8,7 @@ import {
   type MemberFrame,
 } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { beatMs as usualBeatMs, confirmMs, timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { AgentIdentity, AgentPorts } from "../ports.ts";
 
 export interface UplinkOwner {
@@ -81,7 +82,7 @@ export class Uplink {
     this.#tried.add(this.#address);
     // Another address may lead to another answer: a wait that was asked for begins when all have been tried.
     const askedMs = this.#rounds > 1 ? Math.min(retryMs, retryMsMax) : 0;
-    this.#after(waitMs + this.#p.random() * Math.max(askedMs, Math.min(pauseMs.max, pauseMs.first * 2 ** this.#rounds)), () =>
+    this.#after(waitMs + this.#p.random() * Math.max(askedMs, backoffMs(pauseMs.first, this.#rounds, pauseMs.max)), () =>
       this.#dial(),
     );
   }

@@ -4,6 +4,7 @@
  * a command with a request id therefore takes effect once, or its caller is told that nobody knows.
  */
 import { performance } from "node:perf_hooks";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { reasons, reject, type Command, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import type { ClientTlsOptions } from "../../base/pki/tls.ts";
@@ -238,7 +239,7 @@ class Client implements StreamClient {
     this.#retries.push(seq);
     if (this.#retries.length > 1 || this.#timer !== null) return;
     this.#timer = setTimeout(() => this.#retry(), this.#retryMs * (0.5 + Math.random()));
-    this.#retryMs = Math.min(retryMaxMs, this.#retryMs * 2);
+    this.#retryMs = backoffMs(this.#retryMs, 1, retryMaxMs);
   }
 
   #retry(): void {

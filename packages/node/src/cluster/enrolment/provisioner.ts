@@ -1,6 +1,7 @@
 /** The provisioner's side of an enrolment: dials a machine that it had made, and makes a node of it. */
 import { X509Certificate, type KeyObject } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { isRefusal, readIdentity } from "../../base/pki/certificate-identity.ts";
 import { keyFingerprint, type JoinFile } from "./join-file.ts";
@@ -46,7 +47,7 @@ const pauseMinMs = 100;
  */
 export async function enrol(e: Enrol): Promise<"enrolled" | "already"> {
   const until = performance.now() + e.withinMs;
-  for (let pause = pauseMinMs; ; pause = Math.min(pause * 2, pauseMaxMs)) {
+  for (let pause = pauseMinMs; ; pause = backoffMs(pause, 1, pauseMaxMs)) {
     e.signal?.throwIfAborted();
     const met = await meet(e);
     if (met === "enrolled" || met === "already") return met;

@@ -2,6 +2,7 @@
  * The one way to the event store for everybody who is connected here: decides locally when this member leads, and
  * otherwise hands the submission to the leader, with the caller's identity asserted. Nobody is left without an answer.
  */
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { Clock, Index, NodeId } from "@aether/raft/internal/types";
@@ -70,7 +71,7 @@ export function makeGateway(o: GatewayOptions): Gateway {
         const wait = pause * (0.5 + o.random());
         if (o.now() + wait >= until) return { ...answer, rejection: outOfTime(s, answer.rejection, deadlineMs) };
         await new Promise<void>((resume) => timers.after(wait, resume));
-        pause = Math.min(pauseMaxMs, pause * 2);
+        pause = backoffMs(pause, 1, pauseMaxMs);
       }
     },
     barrier: async (deadlineMs) => {

@@ -4,6 +4,7 @@ import { RecordFeed } from "@aether/core/internal/delivery/discovery/commands";
 import { bySlot, endpointOf } from "@aether/core/internal/delivery/discovery/endpoint";
 import type { FeedTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import { endpoints, feeds, type FeedRow } from "@aether/core/internal/delivery/discovery/state";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Clock } from "@aether/raft/internal/types";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
 import type { Sink, SinkOptions } from "./sink.ts";
@@ -70,7 +71,7 @@ async function syncFeed(
 ): Promise<void> {
   const retry = (): void => {
     progress.sink = undefined;
-    progress.openAt = timers.now() + Math.min(retryMs.max, retryMs.first * 2 ** progress.failures++);
+    progress.openAt = timers.now() + backoffMs(retryMs.first, progress.failures++, retryMs.max);
   };
   const sync = async (): Promise<string> => {
     if (progress.sink === undefined || progress.openAt <= timers.now()) {

@@ -1,5 +1,6 @@
 /** The leader's controller of chassis: checks each one after an order, after a failure, and every 10 minutes. */
 import { chassisTable } from "@aether/core/internal/fencing/chassis/state";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Clock } from "@aether/raft/internal/types";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import { ChassisCheck, type CheckPorts } from "./check.ts";
@@ -20,7 +21,7 @@ export const chassisController = (ports: CheckPorts & { readonly timers: Pick<Cl
     const [abort, running, checked] = [new AbortController(), new Map<string, Promise<void>>(), new Map<string, Checked>()];
     const check = async (name: string, order: number, failures: number) => {
       const isWell = await new ChassisCheck({ ...ports, world, submit }, name, order, abort.signal).run();
-      const pauseMs = isWell ? recheckMs : Math.min(recheckMs, retryMs * 2 ** failures);
+      const pauseMs = isWell ? recheckMs : backoffMs(retryMs, failures, recheckMs);
       checked.set(name, { order, failures: isWell ? 0 : failures + 1, nextAt: ports.timers.now() + pauseMs });
       running.delete(name);
       wake();

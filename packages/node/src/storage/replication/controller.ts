@@ -1,5 +1,6 @@
 /** The leader's controller of replicated volumes: it finds replicas, has copies made when they are due, and promotes within `max_loss`. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import { generations, isSettled } from "@aether/core/internal/cluster/generation/state";
@@ -117,7 +118,7 @@ class Replicas implements Reconciler {
     // A copy that failed slowly may have paused the instance.
     const restMs = Math.min(
       row.replica === null ? assignMsMax : retryMsMax,
-      Math.max(retryMs * 2 ** failures, Math.min(10 * tookMs, replication.everyMs)),
+      Math.max(backoffMs(retryMs, failures), Math.min(10 * tookMs, replication.everyMs)),
     );
     for (const map of [this.#steps, this.#watched]) map.delete(id);
     this.#watched.set(id, isCopied ? null : { index, failures: failures + 1, notBefore: now + tookMs + restMs });

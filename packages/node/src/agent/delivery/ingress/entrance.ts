@@ -5,6 +5,7 @@ import type { EntranceReport, EntranceView } from "@aether/core/internal/deliver
 import { defaultDrain, drainingMax } from "@aether/core/internal/delivery/routing/plan";
 import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Orders, View, Work } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";
@@ -173,7 +174,7 @@ export class Entrance implements Work {
   #fail(why: string): void {
     if (why !== this.#failure?.why) this.#p.log.warn("proxy-failed", { why });
     const count = (this.#failure?.count ?? 0) + 1;
-    this.#failure = { why, count, retryAt: this.#p.clock.now() + Math.min(retryMs.max, retryMs.first * 2 ** (count - 1)) };
+    this.#failure = { why, count, retryAt: this.#p.clock.now() + backoffMs(retryMs.first, count - 1, retryMs.max) };
   }
 
   /** A proxy that does not run confirms every revision: it will start with this view or a later one. */

@@ -5,6 +5,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { lackOfProgram } from "../../workloads/runtime/process.ts";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
@@ -109,7 +110,7 @@ export class Restic {
       await this.#once(["unlock"], {});
       if (tries === 0) continue;
       this.#s.onLocked();
-      await sleep(Math.min(retryMsMax, retryMs * 2 ** tries) * (0.5 + Math.random()), undefined, { signal: this.#s.signal });
+      await sleep(backoffMs(retryMs, tries, retryMsMax) * (0.5 + Math.random()), undefined, { signal: this.#s.signal });
     }
   }
 

@@ -4,6 +4,7 @@ import { request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "node:tls";
 import { sessionAlpn } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { agentArtifactsPath, shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { ArtifactFolder, NoRoom, type ArtifactSource } from "./folder.ts";
@@ -76,7 +77,7 @@ export class ArtifactCache {
         if (stalledRounds >= stalledRoundsMax) throw error;
         receivedMax = Math.max(receivedMax, received);
         if (error instanceof NoRoom) await this.#collect(0);
-        else await sleep(Math.random() * (isBusy ? 5_000 : 200 * 2 ** stalledRounds), undefined, { signal });
+        else await sleep(Math.random() * (isBusy ? 5_000 : backoffMs(200, stalledRounds)), undefined, { signal });
       }
     }
   }

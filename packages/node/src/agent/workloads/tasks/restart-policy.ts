@@ -1,4 +1,5 @@
 /** The restart policy: whether and when a task starts again after its process has ended. */
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Phase } from "@aether/core/internal/workloads/placement/transitions";
@@ -45,7 +46,7 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
   if (attempts !== null && inRow >= attempts)
     return next("failed", `${reason}; restarts in a row have reached their cap of ${attempts}`);
   const baseMs = delayMs === 0 && inRow > 0 ? zeroDelayMs : delayMs;
-  const waitMs = Math.min(delayMaxMs, baseMs * 2 ** Math.min(inRow, 32));
+  const waitMs = backoffMs(baseMs, Math.min(inRow, 32), delayMaxMs);
   const message = `${reason}; it restarts after ${waitMs / 1_000} s`;
   return { ...next("restarting", message, report.restarts + 1), restartsInRow: inRow + 1, startAt: now + waitMs };
 }
