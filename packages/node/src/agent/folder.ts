@@ -2,7 +2,8 @@
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { chmod, readdir, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { AgentFault, shellWord, type AgentDisk } from "./host.ts";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import { AgentFault, type AgentDisk } from "./host.ts";
 import { makeKey } from "./link/keys.ts";
 import type { AgentIdentity, View } from "./ports.ts";
 

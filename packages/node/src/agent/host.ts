@@ -1,6 +1,5 @@
 /** What the program around an agent hands to it, and how the agent's process fails. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { AgentPorts } from "./ports.ts";
 
 export interface AgentHost {
@@ -38,6 +37,3 @@ export class AgentFault extends Error {
     this.hint = hint;
   }
 }
-
-/** For a hint that is typed into a shell. */
-export const shellWord = (text: string): string => (/^[\w./:,=-]+$/.test(text) ? text : quoted(text));

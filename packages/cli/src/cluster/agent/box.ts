@@ -2,8 +2,9 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { holderOf } from "@aether/cloud/internal/local/lock";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { lockName, systemFolder, type AgentFolder } from "@aether/node/internal/agent/folder";
-import { AgentFault, shellWord } from "@aether/node/internal/agent/host";
+import { AgentFault } from "@aether/node/internal/agent/host";
 import { checkedName } from "@aether/node/internal/agent/link/join-settings";
 import { agentFolder } from "@aether/node/internal/cluster/configuration/agent-folder";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import type { Token } from "@aether/core/internal/cluster/agent-protocol/token";
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
-import { shellWord } from "@aether/node/internal/agent/host";
 import { isFinal } from "@aether/node/internal/agent/link/join";
 import { joinCluster } from "@aether/node/internal/agent/link/join-cluster";
 import { checkedAddresses, checkedToken } from "@aether/node/internal/agent/link/join-settings";

@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { shellWord } from "@aether/node/internal/agent/host";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
 import { findDaemon } from "../../base/bundle/find-daemon.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

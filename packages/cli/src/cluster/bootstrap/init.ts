@@ -5,7 +5,7 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { secretPathOf, clusterFileTemplate } from "@aether/core/internal/config/template";
 import { clusterName, type Provider } from "@aether/core/internal/kernel/grammar";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { fileDefault, secretsFolder } from "../../base/home/home.ts";
 import { entryOf } from "../hosts/placement.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -104,6 +104,3 @@ function nextCommands(file: string, provider: Provider, name: string, home: stri
     ...bootstrap,
   ];
 }
-
-/** As it has to be typed. */
-const shellWord = (text: string): string => (/^[\w./~+:@%=-]+$/.test(text) ? text : quoted(text));

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { memberRegistryOf } from "@aether/cloud/internal/local/layout";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { shellWord } from "@aether/node/internal/agent/host";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { kvmWorks } from "@aether/node/internal/agent/workloads/runtime/vm/kvm";
 import type { Connection } from "../../base/context/connection.ts";
 import { clusterFolder } from "../../base/home/home.ts";
