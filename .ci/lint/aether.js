@@ -14,8 +14,9 @@ const floors = {
   sim: ["cli", "node", "store", "cloud", "raft", "core"],
 };
 
-/** All that the store may import of cloud. */
+/** The two modules of cloud that do I/O for everybody, which core cannot. They load nothing else of cloud's providers. */
 const outboundClient = "@aether/cloud/internal/http/outbound";
+const durableFiles = "@aether/cloud/internal/local/durable-file";
 
 const roomOf = (file) => /packages\/(?!compat)([a-z-]+)\/src\//.exec(file)?.[1];
 const isPure = (file) => !isTest(file) && (/packages\/core\/src\//.test(file) || /packages\/raft\/src\/core\//.test(file));
@@ -39,7 +40,7 @@ const floorsRule = {
     if (allowed === undefined) return {};
     return onImports((node, specifier) => {
       const ours = /^@aether\/([a-z-]+)(\/|$)/.exec(specifier)?.[1];
-      const isShared = room === "store" && specifier === outboundClient;
+      const isShared = room === "store" && [outboundClient, durableFiles].includes(specifier);
       if (ours !== undefined && !allowed.includes(ours) && !isShared) {
         const may = allowed.length === 0 ? "nothing of ours" : allowed.join(", ");
         context.report({ node, message: `packages/${room} may not import packages/${ours}: its floor allows ${may}` });
@@ -120,6 +121,7 @@ const entryPointsRule = importRule(({ from, to }) => {
 const agentApartRule = importRule(({ from, to }) => {
   const agent = /^node\/src\/(agent|host)\//;
   if (!agent.test(from) || isTest(from) || agent.test(to) || to.startsWith("core/")) return null;
+  if (to === "cloud/src/local/durable-file.ts") return null;
   return `the agent may import only itself, core and libraries, not ${to}: have it passed in`;
 });
 

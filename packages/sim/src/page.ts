@@ -2,8 +2,9 @@
  * Tables of docs/evidence/trust.md that programs make. A block stands between `<!-- NAME begins: made by COMMAND -->` and
  * `<!-- NAME ends -->`; whoever runs the command rewrites what is between, and nothing else of the page.
  */
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 
 const docs = join(import.meta.dirname, "../../../docs");
 export const trustPage = join(docs, "evidence/trust.md");
@@ -32,9 +33,7 @@ export function blockOf(page: string, name: string): string {
 /** Rewrites one block of a page on disk, wholly or not at all. Rejects when the page has no such block. */
 export async function writeBlock(name: string, command: string, text: string, path = trustPage): Promise<void> {
   const page = withBlock(await readFile(path, "utf8"), name, command, text);
-  const beside = `${path}.${process.pid}`;
-  await writeFile(beside, page);
-  await rename(beside, path);
+  await writeAtomically(path, page, { draft: `${path}.${process.pid}` });
 }
 
 /** A table in Markdown; columns of numbers are set to the right. */

@@ -1,8 +1,8 @@
 /** Folders within folders, for what a repository keeps beside its packs. Paths are names divided by slashes, "" is the root. */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { type FileFolder, fileFolder } from "./file-folder.ts";
-import { syncFolder } from "./log/folder.ts";
 
 export interface FolderTree {
   /** Whether it is there shows when it is used: then whatever is asked of it rejects with ENOENT. */

@@ -1,31 +1,49 @@
 /** Files that are either wholly the old text or wholly the new one, also after a crash or a power cut. */
-import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { randomBytes } from "node:crypto";
+import { renameSync, writeFileSync } from "node:fs";
+import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
-/**
- * Writes `text` beside the target, syncs it, renames it over the target and syncs the folder. Makes the folder if it is missing.
- * `mode` holds from the first byte on, so that a secret is never readable to others, not even briefly.
- */
+interface WriteOptions {
+  /** Written first, on the same file system. Default: `PATH.new`. With a fixed name only one may write at a time. */
+  readonly draft?: string;
+  /** Holds from the first byte on, so that a secret is never readable to others, not even briefly. */
+  readonly mode?: number;
+  readonly flag?: "w" | "wx";
+  /** Syncs the bytes before the rename. Without it readers never see a part, but a power cut may leave one. */
+  readonly flush?: boolean;
+}
+
+/** Writes a draft and renames it over `path`. The new name survives a power cut only after {@link syncFolder}. */
+export async function writeAtomically(path: string, content: string | Uint8Array, options: WriteOptions = {}): Promise<void> {
+  const { draft = `${path}.new`, ...how } = options;
+  await writeFile(draft, content, how);
+  await rename(draft, path);
+}
+
+export function writeAtomicallySync(path: string, content: string, { draft = `${path}.new`, ...how }: WriteOptions = {}): void {
+  writeFileSync(draft, content, how);
+  renameSync(draft, path);
+}
+
+/** For a file that several processes may write. Durable when it resolves. Makes the folder, for the owner only, if it is missing. */
 export async function writeDurably(path: string, text: string, mode = 0o644): Promise<void> {
   const folder = dirname(path);
   await makeFolder(folder, 0o700);
   const draft = join(folder, `.${basename(path)}.${process.pid}.${randomBytes(4).toString("hex")}`);
-  const file = await open(draft, "wx", mode);
-  try {
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(draft, path);
-  } catch (error) {
+  await writeAtomically(path, text, { draft, mode, flag: "wx", flush: true }).catch(async (error: unknown) => {
     await rm(draft, { force: true }).catch(() => undefined);
     // What a full disk says of an open file names none.
     throw error instanceof Error ? Object.assign(error, { path }) : error;
-  }
+  });
   await syncFolder(folder);
+}
+
+/** As {@link writeDurably}, for a private file with one writer: the draft has a fixed name, so crashes leave one at most. */
+export async function writePrivateFile(path: string, text: string): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  await writeAtomically(path, text, { draft: `${path}.tmp`, mode: 0o600, flush: true });
+  await syncFolder(dirname(path));
 }
 
 /**
@@ -51,8 +69,11 @@ const isFolder = (path: string): Promise<boolean> =>
   );
 
 /** Makes renames, links and removals in a folder survive a power cut. */
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, "r");
+export const syncFolder = (folder: string): Promise<void> => syncFile(folder);
+
+/** Makes a file's bytes durable. */
+export async function syncFile(path: string): Promise<void> {
+  const handle = await open(path, "r");
   try {
     await handle.sync();
   } finally {
@@ -61,14 +82,18 @@ export async function syncFolder(folder: string): Promise<void> {
 }
 
 /** The file's text, or null when there is no such file. Any other failure throws. */
-export async function readIfThere(path: string): Promise<string | null> {
-  try {
-    return await readFile(path, "utf8");
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return null;
+export const readIfThere = (path: string): Promise<string | null> => readFile(path, "utf8").catch(ifMissing(null));
+
+/** The names in a folder, or none when there is no such folder. */
+export const listFolder = (path: string): Promise<readonly string[]> => readdir(path).catch(ifMissing([]));
+
+/** For `catch`: `value` stands for a file that is not there. */
+export const ifMissing =
+  <const T>(value: T) =>
+  (error: unknown): T => {
+    if (errnoOf(error) === "ENOENT") return value;
     throw error;
-  }
-}
+  };
 
 /** The errno name of a Node.js error ("ENOENT"), or undefined. */
 export function errnoOf(error: unknown): string | undefined {

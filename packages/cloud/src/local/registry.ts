@@ -1,8 +1,8 @@
 /** The local provider's memory: one small file for each instance, written before the act that it announces. */
-import { readdir, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Labels } from "../contract/provider.ts";
-import { errnoOf, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
+import { listFolder, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
 import type { ProcessId } from "./process-table.ts";
 
 /**
@@ -69,15 +69,6 @@ export async function readRecords(dir: string): Promise<readonly InstanceRecord[
     if (record !== null) all.push(record);
   }
   return all;
-}
-
-async function listFolder(dir: string): Promise<readonly string[]> {
-  try {
-    return await readdir(dir);
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return [];
-    throw error;
-  }
 }
 
 function parseJson(text: string): unknown {

@@ -1,6 +1,7 @@
 /** What came of each mutant, kept in packages/sim/results/mutants.json and shown in docs/evidence/trust.md. */
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { mutantsPage, table, writeBlock } from "../page.ts";
 import { root } from "./copy.ts";
 import type { Mutant } from "./patch.ts";
@@ -75,8 +76,7 @@ export function merged(old: readonly Result[], results: readonly Result[], mutan
 
 export async function writeRecord(results: readonly Result[], path = recordFile): Promise<void> {
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(`${path}.new`, `${JSON.stringify(results, null, 2)}\n`);
-  renameSync(`${path}.new`, path);
+  await writeAtomically(path, `${JSON.stringify(results, null, 2)}\n`);
   await writeBlock("mutants", command, pageOf(results));
   await writeBlock("mutants", command, mutantsTable(results), mutantsPage);
 }

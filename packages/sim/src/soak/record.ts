@@ -1,9 +1,10 @@
 /** What a soak leaves behind: one record a run, in a JSON file that only grows. docs/evidence/trust.md shows their sums. */
 import { execFileSync } from "node:child_process";
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { cpus, release } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { table } from "../page.ts";
 import { sumOf } from "../counts.ts";
 
@@ -67,8 +68,7 @@ export async function putRecord(record: SoakRecord, path = soakRecords): Promise
   }
   try {
     const others = (await readRecords(path)).filter(({ run }) => run !== record.run);
-    await writeFile(`${path}.new`, `${JSON.stringify([...others, record], null, 2)}\n`);
-    await rename(`${path}.new`, path);
+    await writeAtomically(path, `${JSON.stringify([...others, record], null, 2)}\n`);
   } finally {
     await rm(lock);
   }

@@ -1,7 +1,8 @@
-/** The files of a member's data folder that make it that member's, and how to write files that survive a power cut. */
-import { mkdir, open, readdir, readFile, rename, stat, writeFile } from "node:fs/promises";
+/** The files of a member's data folder that make it that member's. */
+import { mkdir, readdir, readFile, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { writeAtomically, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { type FolderIdentity, formatVersion } from "./keys.ts";
 
@@ -44,26 +45,12 @@ const identityCheck = (format: number, { clusterId, nodeId }: FolderIdentity): n
 /** Durable when it resolves; a crash leaves the whole file or none. */
 export async function writeIdentity(dir: string, { clusterId, nodeId }: FolderIdentity): Promise<void> {
   const check = identityCheck(formatVersion, { clusterId, nodeId });
-  const temporary = `${identityPath(dir)}.tmp`;
+  const text = `${JSON.stringify({ format: formatVersion, clusterId, nodeId, check })}\n`;
   await failpoints.at?.("beforeIdentity");
-  await writeFile(temporary, `${JSON.stringify({ format: formatVersion, clusterId, nodeId, check })}\n`, { flush: true });
-  await rename(temporary, identityPath(dir));
+  await writeAtomically(identityPath(dir), text, { draft: `${identityPath(dir)}.tmp`, flush: true });
   await syncFolder(dir);
   await failpoints.at?.("afterIdentity");
 }
-
-/** Makes a file's bytes durable. */
-export async function syncFile(path: string): Promise<void> {
-  const handle = await open(path, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
-/** Makes the names in a folder durable: created, renamed and deleted files survive a power cut only after this. */
-export const syncFolder = (dir: string): Promise<void> => syncFile(dir);
 
 export const exists = async (path: string): Promise<boolean> => (await stat(path).catch(orMissing)) !== undefined;
 

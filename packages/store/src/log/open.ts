@@ -1,5 +1,6 @@
 /** The log of a member's data folder: formatting it once, and opening it with a verdict ever after. */
 import { mkdir, readdir } from "node:fs/promises";
+import { syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { NodeId } from "@aether/raft/internal/types";
 import { FolderBusy } from "./errors.ts";
@@ -12,7 +13,6 @@ import {
   lockPath,
   logFolder,
   orMissing,
-  syncFolder,
   writeIdentity,
 } from "./folder.ts";
 import { createGuardFile, openGuardFile } from "./guard-file.ts";

@@ -1,4 +1,5 @@
 /** What the computer refuses (a full disk, a folder that may not be written, too many open files), in words and with what to do. */
+import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { explainMissingModule } from "@aether/node/internal/base/process/missing-module";
 import { exit, Failure } from "./failure.ts";
@@ -26,7 +27,7 @@ const faults: Readonly<Record<string, readonly [words: string, hint: string]>> =
 };
 
 /** The words for an error of the file system; those of any other error as they are. */
-export const faultText = (error: unknown): string => faults[codeOf(error) ?? ""]?.[0] ?? errorText(error);
+export const faultText = (error: unknown): string => faults[errnoOf(error) ?? ""]?.[0] ?? errorText(error);
 
 const verbs: Readonly<Record<string, string>> = {
   mkdir: "make the folder",
@@ -46,16 +47,11 @@ const verbs: Readonly<Record<string, string>> = {
 export function machineFault(error: unknown): Failure | null {
   const missing = explainMissingModule(error);
   if (missing !== null) return new Failure(exit.failed, missing.message, missing.hint);
-  const code = codeOf(error);
+  const code = errnoOf(error);
   const known = code === undefined ? undefined : faults[code];
   if (known === undefined || !(error instanceof Error)) return null;
   const { path, dest, syscall = "" } = error as NodeJS.ErrnoException & { readonly dest?: string };
   const verb = verbs[syscall.split(" ")[0] ?? ""] ?? `use (${syscall})`;
   const what = dest ?? path ?? "a file";
   return new Failure(exit.failed, `cannot ${verb} ${what}: ${known[0]}`, known[1]);
-}
-
-function codeOf(error: unknown): string | undefined {
-  if (typeof error !== "object" || error === null || !("code" in error)) return undefined;
-  return typeof error.code === "string" ? error.code : undefined;
 }

@@ -2,8 +2,8 @@
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { chmodSync, existsSync, readFileSync, rmSync } from "node:fs";
+import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { systemFolder } from "@aether/node/internal/agent/folder";
-import { writeDurably } from "@aether/node/internal/cluster/member/durable-file";
 import { agentServiceSettings } from "@aether/node/internal/base/process/agent-unit";
 import { exitCodes } from "@aether/node/internal/base/process/exit-codes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -24,7 +24,7 @@ export function systemdUnit(folder: string): Supervisor {
     showLog: `journalctl -u ${unit}`,
     async start() {
       if (isOurs() || !isInstalled()) {
-        await writeDurably(file, mark + agentUnitText(agentCommand(folder), folder));
+        await writePrivateFile(file, mark + agentUnitText(agentCommand(folder), folder));
         chmodSync(file, 0o644);
       }
       systemctl("enable", unit);

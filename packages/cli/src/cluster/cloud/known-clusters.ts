@@ -1,6 +1,5 @@
 /** Which clusters this computer knows, by journals and contexts, and which machines those that answer call their own. */
-import { readdir } from "node:fs/promises";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { readJournal } from "../../base/home/journal.ts";
@@ -31,7 +30,7 @@ const settled: ReadonlySet<string> = new Set(["accepted", "running", "enrolled",
 export async function knownClusters(shell: Shell): Promise<KnownClusters> {
   const clusters = new Map<string, KnownCluster>();
   const places = new Map<string, CloudSettings>();
-  for (const name of await folders(clustersFolder(shell.home))) {
+  for (const name of await listFolder(clustersFolder(shell.home))) {
     const journal = await readJournal(clusterFolder(shell.home, name).journal);
     if (journal?.identity != null) clusters.set(journal.identity.clusterId, { claimed: null, unsettled: new Set() });
     if (journal?.cloud === undefined) continue;
@@ -65,15 +64,6 @@ async function claimsOf(context: Context): Promise<KnownCluster> {
     }
   } catch (error) {
     if (error instanceof Failure) return unknown;
-    throw error;
-  }
-}
-
-async function folders(path: string): Promise<readonly string[]> {
-  try {
-    return await readdir(path);
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return [];
     throw error;
   }
 }

@@ -1,9 +1,8 @@
 /** Step 5: who the cluster and its nodes are. Decided once, written down, then made. */
 import { randomBytes } from "node:crypto";
-import { readdir } from "node:fs/promises";
 import { join, dirname } from "node:path";
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { listFolder } from "@aether/cloud/internal/local/durable-file";
 import { choosePorts } from "@aether/cloud/internal/local/ports";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { ClusterFolder } from "../../base/home/home.ts";
@@ -89,7 +88,7 @@ export async function chooseAddresses(
 
 async function claimedPorts(clusters: string): Promise<ReadonlySet<number>> {
   const ports = new Set<number>();
-  for (const name of await listFolders(clusters)) {
+  for (const name of await listFolder(clusters)) {
     const journal = await readJournal(join(clusters, name, "bootstrap.json"));
     // Of other providers the ports are on other computers.
     if (journal?.provider !== "local") continue;
@@ -99,13 +98,4 @@ async function claimedPorts(clusters: string): Promise<ReadonlySet<number>> {
     }
   }
   return ports;
-}
-
-async function listFolders(path: string): Promise<readonly string[]> {
-  try {
-    return await readdir(path);
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return [];
-    throw error;
-  }
 }

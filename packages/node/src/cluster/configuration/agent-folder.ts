@@ -1,12 +1,12 @@
 /** An agent's data folder on the real disk, for the daemon and for the commands of its box. */
+import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { takeLock } from "@aether/cloud/internal/local/lock";
 import { AgentFolder } from "../../agent/folder.ts";
-import { writeDurably } from "../member/durable-file.ts";
 
 const lockWaitMs = 1_000;
 
 export const agentFolder = (path: string): AgentFolder =>
-  new AgentFolder(path, { writeDurably, takeLock: (lock) => takeLock(lock, "agent", lockWaitMs) });
+  new AgentFolder(path, { writeDurably: writePrivateFile, takeLock: (lock) => takeLock(lock, "agent", lockWaitMs) });
 
 /** For a folder whose agent has ended: see agent/workloads/resources/end-work.ts. */
 export async function endWorkIn(path: string, how: "halt" | "remove" | "kill"): Promise<void> {

@@ -1,7 +1,7 @@
 /** What a member on a machine leaves in its state folder for the agent beside it: docs/internals/cluster/enrolment.md. Only the member writes. */
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "../member/durable-file.ts";
+import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 
 export interface MemberAgentFile {
   readonly name: string;
@@ -30,7 +30,7 @@ export async function readMemberAgentFile(folder: string): Promise<MemberAgentFi
 }
 
 export const writeMemberAgentFile = (folder: string, file: MemberAgentFile): Promise<void> =>
-  writeDurably(pathIn(folder), `${JSON.stringify(file)}\n`);
+  writePrivateFile(pathIn(folder), `${JSON.stringify(file)}\n`);
 
 export const isLoopback = (host: string): boolean => /^(?:127(?:\.\d+){3}|::1)$/.test(host);
 

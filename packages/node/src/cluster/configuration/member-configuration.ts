@@ -4,6 +4,7 @@
  */
 import { dirname, join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
+import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { routesIn } from "@aether/core/internal/config/hosts-settings";
 import { memberSettingsOf, type MemberSettings } from "@aether/core/internal/config/member-settings";
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
@@ -12,7 +13,6 @@ import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Log } from "../../base/process/log.ts";
-import { writeDurably } from "../member/durable-file.ts";
 import { rewriteNodeFile } from "./node-file-text.ts";
 
 export interface MemberConfigurationParts {
@@ -136,7 +136,7 @@ export class MemberConfiguration {
         await this.#writing;
       }
       const path = join(dirname(this.#path), tokenFile);
-      await writeDurably(path, `${token}\n`);
+      await writePrivateFile(path, `${token}\n`);
       this.#tokenReference = `file:${path}`;
     }
     if (token === null) this.#tokenReference = null;

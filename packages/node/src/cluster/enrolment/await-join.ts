@@ -1,9 +1,9 @@
 /** `aetherd --join FILE`: a machine that is to become a node. Waits for its provisioner once; from then on it is the node's daemon. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { exitCodes, type ExitCode } from "../../base/process/exit-codes.ts";
 import { standardLog } from "../../base/process/log.ts";
-import { readIfThere } from "../member/durable-file.ts";
 import { parseJoinFile } from "./join-file.ts";
 import { fileNames } from "./join-bundle.ts";
 import { awaitProvisioner, type WaitEnded } from "./listener.ts";

@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { value as reveal, make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { parseNodeFile } from "@aether/core/internal/config/node-file";
 import { makeLog } from "../../base/process/log.ts";
 import { deriveCa } from "../../base/pki/cluster-ca.ts";
 import { makeOwnKey } from "../../base/pki/self-signed.ts";
 import { serverTls } from "../../base/pki/tls.ts";
-import { writeDurably } from "../member/durable-file.ts";
 import { freePort } from "../../testing/cluster-harness.ts";
 import { randomLoopback } from "../../testing/loopback.ts";
 import { makeJoins, type Joins, type JoinsGiven } from "./joins.ts";
@@ -278,7 +278,7 @@ describe("a machine", () => {
     const write = async (path: string, text: string): Promise<void> => {
       asked.resolve();
       await answered.promise;
-      await writeDurably(path, text);
+      await writePrivateFile(path, text);
     };
     const joined = room(joinFile, { write });
     const second = await visit();
@@ -310,7 +310,7 @@ describe("a machine", () => {
           expect(existsSync(join(its, fileNames.configuration))).toBe(false);
           throw new Error("ENOSPC: no space left on device");
         }
-        await writeDurably(path, text);
+        await writePrivateFile(path, text);
       };
       const joined = room(joins.joinFileOf(n1), { folder: its, write });
       expect(await make(), failing).toBe("enrolled");

@@ -9,9 +9,9 @@ import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { Log } from "../../base/process/log.ts";
 import { makeOwnKey, type OwnKey } from "../../base/pki/self-signed.ts";
-import { writeDurably } from "../member/durable-file.ts";
 import { keyFingerprint, type JoinFile } from "./join-file.ts";
 import { filesOf, joinBundleBytesMax } from "./join-bundle.ts";
 import { freshNonce, isNonce, isSameProof, provisionerProof, nodeProof, type Encounter } from "./proof.ts";
@@ -208,7 +208,7 @@ class EnrolmentListener {
 
   /** Null when all of it is on the disk; otherwise what is wrong with it. Rejects when the disk does. */
   async #take(body: Buffer): Promise<string | null> {
-    const { joinFile, folder, write = writeDurably } = this.#o;
+    const { joinFile, folder, write = writePrivateFile } = this.#o;
     const judged = filesOf(body, joinFile, this.#own.key, folder);
     if ("fault" in judged) return judged.fault;
     for (const file of judged.files) await write(join(folder, file.name), file.text);

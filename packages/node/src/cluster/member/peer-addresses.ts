@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
+import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
-import { readIfThere, writeDurably } from "./durable-file.ts";
 
 /** A member's place: the node's name, its member id, and where it listens ("host:port"). */
 export const PeerAddress = Schema.Struct({
@@ -33,6 +33,6 @@ export async function readPeerAddresses(dataDir: string, clusterId: string): Pro
 
 export async function writePeerAddresses(dataDir: string, clusterId: string, members: readonly PeerAddress[]): Promise<void> {
   await failpoints.at?.("beforeSeats");
-  await writeDurably(pathOf(dataDir), `${JSON.stringify({ clusterId, members }, null, 2)}\n`);
+  await writePrivateFile(pathOf(dataDir), `${JSON.stringify({ clusterId, members }, null, 2)}\n`);
   await failpoints.at?.("afterSeats");
 }

@@ -5,9 +5,9 @@
  * an older copy of it and may never vote again. The rule and its limits: docs/internals/cluster/members.md.
  */
 import * as Schema from "effect/Schema";
+import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { CoreStatus, EntryId, NodeId } from "@aether/raft/internal/types";
-import { readIfThere, writeDurably } from "./durable-file.ts";
 
 export interface Watermark {
   readonly term: number;
@@ -40,7 +40,7 @@ export interface TextFile {
 
 /** Reads the file at `path`. A file of another cluster, or one that cannot be parsed, counts as knowing nothing. */
 export const openWatermarks = (path: string, clusterId: string): Promise<Watermarks> =>
-  openWatermarksOn({ read: () => readIfThere(path), write: (text) => writeDurably(path, text) }, clusterId);
+  openWatermarksOn({ read: () => readIfThere(path), write: (text) => writePrivateFile(path, text) }, clusterId);
 
 /** The same on any file, for the simulator. */
 export async function openWatermarksOn(file: TextFile, clusterId: string): Promise<Watermarks> {

@@ -2,7 +2,8 @@
 import { constants } from "node:fs";
 import { copyFile, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { exists, syncFile, syncFolder } from "@aether/store/internal/log/folder";
+import { syncFile, syncFolder } from "@aether/cloud/internal/local/durable-file";
+import { exists } from "@aether/store/internal/log/folder";
 
 /** What the log alone is, and what was made from it. The rest of a data folder is not the member's. */
 const parts = ["log", "guard", "identity.json", "state", "snap"];

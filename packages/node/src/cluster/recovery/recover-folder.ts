@@ -4,15 +4,15 @@
  */
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { syncFolder, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { registry } from "@aether/core/internal/registry";
 import { FolderBusy } from "@aether/store/internal/log/errors";
-import { exists, inspectFolder, lockPath, syncFolder, writeIdentity } from "@aether/store/internal/log/folder";
+import { exists, inspectFolder, lockPath, writeIdentity } from "@aether/store/internal/log/folder";
 import type { FolderIdentity } from "@aether/store/internal/log/keys";
 import { type FolderLock, lockFolder } from "@aether/store/internal/log/level";
 import { copiedFolder } from "@aether/store/internal/recover/copied-folder";
 import { type Recovered, recoverDisk, type Unusable } from "@aether/store/internal/recover/recover";
-import { writeDurably } from "../member/durable-file.ts";
 import { openWatermarks } from "../member/watermarks.ts";
 import { writePeerAddresses } from "../member/peer-addresses.ts";
 import { copyParts } from "./copy-parts.ts";
@@ -144,7 +144,7 @@ async function makeParts(request: RecoverFolderRequest, from: FolderIdentity): P
   const anywhere = Math.max(made.committed, ...Object.values(watermarks.all()).map(({ index }) => index));
   await onStep("seats");
   await writePeerAddresses(making, clusterId, [{ name: made.node, member: made.member.id, address: made.address }]);
-  await writeDurably(join(making, "floors.json"), `${JSON.stringify({ clusterId, floors: {} })}\n`);
+  await writePrivateFile(join(making, "floors.json"), `${JSON.stringify({ clusterId, floors: {} })}\n`);
   await onStep("identity");
   await writeIdentity(making, { clusterId, nodeId: made.member.id });
   return { ...made, committedAnywhere: anywhere };

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
-import { readIfThere, writeDurably } from "../member/durable-file.ts";
+import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 
 const RecoveredFile = Schema.Struct({
   state: Schema.Literals(["moving", "done"]),
@@ -28,7 +28,7 @@ export async function readRecovered(dataDir: string): Promise<RecoveredFile | nu
 }
 
 export const writeRecovered = (dataDir: string, file: RecoveredFile): Promise<void> =>
-  writeDurably(pathOf(dataDir), `${JSON.stringify(file, null, 2)}\n`);
+  writePrivateFile(pathOf(dataDir), `${JSON.stringify(file, null, 2)}\n`);
 
 /** Why a daemon of cluster `clusterId` may not start on this folder, or null. */
 export async function refusedAsRecovered(dataDir: string, clusterId: string): Promise<string | null> {

@@ -6,9 +6,9 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { parseRelease, type Release } from "@aether/core/internal/cluster/upgrade/release";
 import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
-import { readIfThere } from "../member/durable-file.ts";
 
 /** Ten times a usual one. */
 export const bundleBytesMax = 512 * 1024 * 1024;

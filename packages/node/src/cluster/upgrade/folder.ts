@@ -2,9 +2,9 @@
 import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
+import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { FailedTrial, parseRelease, ReleaseId, type Release } from "@aether/core/internal/cluster/upgrade/release";
 import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
-import { readIfThere, writeDurably } from "../member/durable-file.ts";
 
 const ProcessId = Schema.Struct({ pid: Schema.Number, start: Schema.String });
 const Trial = Schema.Struct({
@@ -52,7 +52,7 @@ export class ReleaseFolder {
   }
 
   select(selection: Selection): Promise<void> {
-    return writeDurably(this.selectionFile, `${JSON.stringify(selection, null, 2)}\n`);
+    return writePrivateFile(this.selectionFile, `${JSON.stringify(selection, null, 2)}\n`);
   }
 
   async find(id: string): Promise<Release | null> {

@@ -1,7 +1,8 @@
 /** A member's copies of the services' histories: `scaling/KEY.json` in its data folder. Losing one only delays a forecast. */
-import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { Service } from "@aether/core/internal/delivery/application/state";
 import { History } from "@aether/core/internal/delivery/scaling/history";
 import { Series } from "@aether/core/internal/delivery/scaling/routes";
@@ -35,8 +36,7 @@ export class HistoryStore {
       const [{ newest }, file] = [history, join(this.#folder, `${key}.json`)];
       if (newest - (this.#savedTo.get(history) ?? 0) < minutes) continue;
       await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-      await writeFile(`${file}.new`, JSON.stringify(history.series(0, newest)));
-      await rename(`${file}.new`, file);
+      await writeAtomically(file, JSON.stringify(history.series(0, newest)));
       this.#savedTo.set(history, newest);
     }
   }

@@ -1,6 +1,7 @@
 /** What the installer leaves for the agent, on the EFI system partition and in the system: docs/internals/metal/installer.md. */
-import { mkdir, rename, writeFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { MachineFile } from "@aether/core/internal/metal/install-protocol/calls";
 
 /** What {@link espFiles}.settings holds: the cluster as the agent last knew it. */
@@ -31,6 +32,5 @@ export const entryNames = { system: "Aether", installer: "Aether installer" };
 export async function replaceFile(folder: string, file: string, content: Uint8Array | string): Promise<void> {
   const path = join(folder, file);
   await mkdir(dirname(path), { recursive: true });
-  await writeFile(`${path}.new`, content, { flush: true });
-  await rename(`${path}.new`, path);
+  await writeAtomically(path, content, { flush: true });
 }

@@ -1,6 +1,7 @@
 /** One resolution of the history: the open block in memory, and the blocks before it as files. Calls that change it must not overlap. */
-import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { Block, readCodes } from "./block.ts";
 
 export interface Resolution {
@@ -74,8 +75,7 @@ export class Ring {
       if (!this.#wasWritten) await mkdir(this.#dir, { recursive: true });
       this.#wasWritten = false;
       await this.#makeRoom(bytes.length);
-      await writeFile(aside, bytes, { mode: 0o600 });
-      await rename(aside, this.#path(start));
+      await writeAtomically(this.#path(start), bytes, { draft: aside, mode: 0o600 });
       this.#files.set(start, bytes.length);
       this.#wasWritten = true;
     } catch (error) {

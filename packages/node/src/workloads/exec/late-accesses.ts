@@ -1,8 +1,8 @@
 /** Shells, commands and copies that this member has served without a leader. Each is a file until the log has it. */
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { OpenAccess } from "@aether/core/internal/workloads/exec/commands";
-import { writeDurably } from "../../cluster/member/durable-file.ts";
 
 export interface LateAccess {
   readonly workload: string;
@@ -24,7 +24,7 @@ export class LateAccesses {
   }
 
   async save(access: LateAccess): Promise<void> {
-    await writeDurably(this.#fileOf(access.opening.session), JSON.stringify(access));
+    await writePrivateFile(this.#fileOf(access.opening.session), JSON.stringify(access));
     this.all.set(access.opening.session, access);
   }
 

@@ -1,8 +1,9 @@
 /** The proxy's folder in memory, and the guarded process groups that run in it. Every agent of a data folder finds the same. */
 import { spawn } from "node:child_process";
-import { closeSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
@@ -42,9 +43,7 @@ export class ProxyFolder {
   emptyLog = (group: GroupName): void => writeFileSync(this.pathOf(`${group}.log`), "");
 
   write(name: string, text: string): void {
-    const draft = join(makeRunFolder(this.#place), "draft");
-    writeFileSync(draft, text, { mode: 0o600 });
-    renameSync(draft, this.pathOf(name));
+    writeAtomicallySync(this.pathOf(name), text, { draft: join(makeRunFolder(this.#place), "draft"), mode: 0o600 });
   }
 
   /** Runs a script of `sh` in a session of its own. Nothing of the group may run yet. */

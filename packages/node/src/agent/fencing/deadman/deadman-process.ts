@@ -1,9 +1,10 @@
 /** The deadman's process and its folder in memory. Every agent of a data folder finds the same. */
 import { spawn } from "node:child_process";
-import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import { confine, removeCgroup } from "../../workloads/runtime/cgroups.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../../workloads/runtime/launcher.ts";
 import { isAlive, maskedDescriptors, parseProcess, signalGroup, type ProcessId } from "../../workloads/runtime/processes.ts";
@@ -48,9 +49,7 @@ export class DeadmanProcess {
   remove = (name: string): void => rmSync(join(this.path, name), { force: true });
 
   write(name: string, text: string): void {
-    const draft = join(makeRunFolder(this.#place), "draft");
-    writeFileSync(draft, text);
-    renameSync(draft, join(this.path, name));
+    writeAtomicallySync(join(this.path, name), text, { draft: join(makeRunFolder(this.#place), "draft") });
   }
 
   /** Starts it unless it runs, and tells whether it covers new runs. Write `lease` first. */

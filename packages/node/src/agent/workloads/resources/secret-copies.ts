@@ -1,7 +1,7 @@
 /** The encrypted copy of a task's secrets: on disk if the task stays, else in memory until the next boot (docs/internals/workloads/runtimes.md). */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
-import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { AgentFolder } from "../../folder.ts";
 import { isOwnFolder, makeRunFolder, runPath } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -31,9 +31,7 @@ export class SecretCopies {
   async save(task: Task, copy: Copy): Promise<void> {
     const sealed = seal(this.#agentKey, task.id, copy);
     if (task.template.stay === true) return this.#folder.save(fileOf(task.id), sealed);
-    const file = join(makeRunFolder(task), "sealed");
-    await writeFile(`${file}.new`, sealed, { mode: 0o600 });
-    await rename(`${file}.new`, file);
+    await writeAtomically(join(makeRunFolder(task), "sealed"), sealed, { mode: 0o600 });
   }
 }
 

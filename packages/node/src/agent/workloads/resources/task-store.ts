@@ -1,7 +1,8 @@
 /** The folder `tasks` of an agent: docs/internals/workloads/runtimes.md. */
 import { existsSync } from "node:fs";
-import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { AgentFolder } from "../../folder.ts";
 import { AgentFault } from "../../host.ts";
 import { bootId } from "../runtime/processes.ts";
@@ -66,8 +67,7 @@ export class TaskStore {
     this.#leaseUntil = until;
     const save = async (): Promise<void> => {
       await mkdir(this.path, { recursive: true, mode: 0o700 });
-      await writeFile(`${this.#leaseFile}.new`, `${bootId()} ${until}`);
-      await rename(`${this.#leaseFile}.new`, this.#leaseFile);
+      await writeAtomically(this.#leaseFile, `${bootId()} ${until}`);
     };
     this.#leaseSaved = this.#leaseSaved.then(save).catch(() => undefined);
   }

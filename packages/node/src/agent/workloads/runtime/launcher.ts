@@ -1,12 +1,13 @@
 /** Runs one program of the host for a task, under a shim that outlives the agent. All state is in the task's folder. */
 import { spawn, type ChildProcessByStdio, type StdioOptions } from "node:child_process";
 import { hash, randomUUID } from "node:crypto";
-import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
@@ -85,8 +86,7 @@ export class Launcher {
     try {
       const shim = processOf(child.pid ?? 0);
       const launch: Launch = { ...confinement, mark, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
-      writeFileSync(join(folder, "launch.new"), JSON.stringify(launch));
-      renameSync(join(folder, "launch.new"), join(folder, "launch.json"));
+      writeAtomicallySync(join(folder, "launch.json"), JSON.stringify(launch), { draft: join(folder, "launch.new") });
       child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups, gate));
       if ((await answer) === uncoveredLine) throw new Uncovered("it waits for the node's lease");
       if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
