@@ -1,5 +1,4 @@
 /** Bundles as files. The system's tar reads them, as it does when a machine installs its first one. */
-import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
@@ -9,6 +8,7 @@ import { pipeline } from "node:stream/promises";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { parseRelease, type Release } from "@aether/core/internal/cluster/upgrade/release";
 import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
+import { runToEnd } from "../../host/run-to-end.ts";
 
 /** Ten times a usual one. */
 export const bundleBytesMax = 512 * 1024 * 1024;
@@ -52,22 +52,20 @@ async function platformOf(node: string): Promise<string> {
 }
 
 /** Resolves with its output; rejects with its complaint. */
-export function runProgram(
+export async function runProgram(
   program: string,
   args: readonly string[],
   withinMs = programMs,
   input?: AsyncIterable<Buffer>,
 ): Promise<string> {
-  return new Promise((resolve, fail) => {
-    const { stdin } = execFile(program, args, { timeout: withinMs, killSignal: "SIGKILL" }, (error, out, err) => {
-      if (error === null) return resolve(out);
-      const ended =
-        error.killed === true ? `no end within ${withinMs / 1000} s` : `${program} ended with ${error.signal ?? error.code}`;
-      fail(new Error(complaintIn(err) ?? ended));
-    });
+  const { error, stdout, stderr } = await runToEnd(program, args, { timeout: withinMs, killSignal: "SIGKILL" }, (stdin) => {
     // Input that breaks off, or is not read to its end, shows in how the program ends.
-    if (input !== undefined && stdin !== null) pipeline(input, stdin).catch(() => undefined);
+    if (input !== undefined) pipeline(input, stdin).catch(() => undefined);
   });
+  if (error === null) return stdout;
+  const ended =
+    error.killed === true ? `no end within ${withinMs / 1000} s` : `${program} ended with ${error.signal ?? error.code}`;
+  throw new Error(complaintIn(stderr) ?? ended);
 }
 
 /** The line of a program's error output that says most: not the source line and the stack that Node prints around an error. */

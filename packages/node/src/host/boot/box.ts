@@ -1,9 +1,9 @@
 /** The box that the installer and the agent change: its programs, partitions and mounts. Tests put files in its place. */
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rmdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Partition } from "../hardware/gpt.ts";
+import { runToEnd } from "../run-to-end.ts";
 
 export interface Volume {
   /** The kernel's name of the disk, such as `sda`. */
@@ -26,17 +26,15 @@ export interface Box {
 const programMs = 2 * 3_600_000;
 const deviceWait = { tries: 200, pauseMs: 50 };
 
-export const runProgram: Box["run"] = ([program = "", ...args], input = "") =>
-  new Promise((resolve, reject) => {
-    const child = execFile(program, args, { timeout: programMs, maxBuffer: 64 << 20 }, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout);
-      const why =
-        error.code === "ENOENT" ? "it is not installed" : stderr.trim().slice(-300) || `exit ${error.code ?? error.signal}`;
-      reject(new Error(`${program} failed: ${why}`));
-    });
+export const runProgram: Box["run"] = async ([program = "", ...args], input = "") => {
+  const { error, stdout, stderr } = await runToEnd(program, args, { timeout: programMs, maxBuffer: 64 << 20 }, (stdin) =>
     // A program may end without reading.
-    child.stdin?.on("error", () => undefined).end(input);
-  });
+    stdin.on("error", () => undefined).end(input),
+  );
+  if (error === null) return stdout;
+  const why = error.code === "ENOENT" ? "it is not installed" : stderr.trim().slice(-300) || `exit ${error.code ?? error.signal}`;
+  throw new Error(`${program} failed: ${why}`);
+};
 
 /** The machine that this process runs on. */
 export const thisBox: Box = {

@@ -1,6 +1,6 @@
 /** How an agent reboots its box, and whether it may. */
-import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { runToEnd } from "../../../host/run-to-end.ts";
 
 export interface BoxControl {
   /** Why this agent takes no such order; null if it does. */
@@ -54,12 +54,10 @@ export function boxControl(setting: string, facts: ProcessFacts, chooseInstaller
   return { refusal, reboot: () => Promise.reject(new Error(refusal)) };
 }
 
-const run = (program: string, word: string): Promise<void> =>
-  new Promise((resolve, reject) => {
-    execFile(program, [word], { timeout: runMs, killSignal: "SIGKILL" }, (error, _stdout, stderr) => {
-      // The shutdown that it has begun may end it.
-      if (error === null || error.signal === "SIGTERM") return resolve();
-      const cause = error.killed === true ? `no answer within ${runMs / 1_000} s` : stderr.trim() || `code ${error.code}`;
-      reject(new Error(`${program} ${word} failed: ${cause.slice(0, 300)}`));
-    });
-  });
+async function run(program: string, word: string): Promise<void> {
+  const { error, stderr } = await runToEnd(program, [word], { timeout: runMs, killSignal: "SIGKILL" });
+  // The shutdown that it has begun may end it.
+  if (error === null || error.signal === "SIGTERM") return;
+  const cause = error.killed === true ? `no answer within ${runMs / 1_000} s` : stderr.trim() || `code ${error.code}`;
+  throw new Error(`${program} ${word} failed: ${cause.slice(0, 300)}`);
+}

@@ -1,5 +1,4 @@
 /** Measures the machine and its workloads in the background, so that a bid waits for nothing. */
-import { execFile } from "node:child_process";
 import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -7,6 +6,7 @@ import type { Amounts, Offer } from "@aether/core/internal/workloads/bid/protoco
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import type { InstanceUsage } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { runToEnd } from "../../../host/run-to-end.ts";
 import type { View } from "../../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import { isConfined, tmpFolderOf } from "../runtime/confinement.ts";
@@ -165,8 +165,6 @@ function useOf(
 /** du fails when a file vanishes under it, and still prints the sizes. */
 async function sizesOf(folders: readonly string[]): Promise<Map<string, number>> {
   if (folders.length === 0) return new Map();
-  const output = await new Promise<string>((resolve) => {
-    execFile("nice", ["du", "-skx", "--", ...folders], { timeout: 300_000 }, (_, stdout) => resolve(stdout));
-  });
+  const { stdout: output } = await runToEnd("nice", ["du", "-skx", "--", ...folders], { timeout: 300_000 });
   return new Map([...output.matchAll(/^(\d+)\t(.*)$/gm)].map(([, kib, folder = ""]) => [folder, 1_024 * Number(kib)]));
 }

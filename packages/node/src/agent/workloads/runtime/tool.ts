@@ -1,5 +1,5 @@
 /** Runs a program of the host to its end: podman, ip, lvm, zfs. */
-import { execFile } from "node:child_process";
+import { runToEnd } from "../../../host/run-to-end.ts";
 
 /** The message ends with the program's last words. */
 export class ToolError extends Error {
@@ -25,17 +25,13 @@ export const toolEnvironment = (): Record<string, string> => ({
 });
 
 /** Resolves with its output, trimmed. */
-export function runTool(program: string, words: readonly string[], options: ToolOptions = {}): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const settings = { env: toolEnvironment(), timeout: 300_000, killSignal: "SIGKILL", ...options } as const;
-    const child = execFile(program, words, settings, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout.trim());
-      if (error.code === "ENOENT") return reject(new ToolError(`${program} is not installed`, null));
-      const why = error.killed ? "it took too long" : lastWords(stderr) || `it ended with ${error.code ?? error.signal}`;
-      reject(new ToolError(`${program} failed: ${why}`, typeof error.code === "number" ? error.code : null));
-    });
-    child.stdin?.destroy();
-  });
+export async function runTool(program: string, words: readonly string[], options: ToolOptions = {}): Promise<string> {
+  const settings = { env: toolEnvironment(), timeout: 300_000, killSignal: "SIGKILL", ...options } as const;
+  const { error, stdout, stderr } = await runToEnd(program, words, settings, (stdin) => stdin.destroy());
+  if (error === null) return stdout.trim();
+  if (error.code === "ENOENT") throw new ToolError(`${program} is not installed`, null);
+  const why = error.killed ? "it took too long" : lastWords(stderr) || `it ended with ${error.code ?? error.signal}`;
+  throw new ToolError(`${program} failed: ${why}`, typeof error.code === "number" ? error.code : null);
 }
 
 /** The last line that begins with "Error:", else the end of the text. */

@@ -1,6 +1,7 @@
 /** The power of a server by IPMI 2.0 over LAN. Each run of `ipmitool` opens and closes a session of its own. */
-import { execFile, type ExecFileException } from "node:child_process";
+import { type ExecFileException } from "node:child_process";
 import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import { runToEnd } from "../../../host/run-to-end.ts";
 import { quote } from "../../bmc/quote.ts";
 import { hardwareObeyMs, type PowerReading, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
 
@@ -20,14 +21,13 @@ export async function openIpmi(
   const login = ["-I", "lanplus", "-H", host, "-p", String(port), "-U", user, "-E", "-L", "OPERATOR", "-N", "2", "-R", "2"];
   if (cipher !== undefined) login.push("-C", String(cipher));
   const env = { PATH: searchPath, LC_ALL: "C", IPMI_PASSWORD: password };
-  const run = (...words: readonly string[]) =>
-    new Promise<string>((resolve, reject) => {
-      signal.throwIfAborted();
-      const options = { env, signal, timeout: runMs, killSignal: "SIGKILL", maxBuffer: outputBytesMax } as const;
-      execFile("ipmitool", [...login, "chassis", ...words], options, (error, stdout, stderr) =>
-        error === null ? resolve(stdout) : reject(new Error(`${name}: ${causeOf(error, quote(stderr, [password]))}`)),
-      );
-    });
+  const run = async (...words: readonly string[]): Promise<string> => {
+    signal.throwIfAborted();
+    const options = { env, signal, timeout: runMs, killSignal: "SIGKILL", maxBuffer: outputBytesMax } as const;
+    const { error, stdout, stderr } = await runToEnd("ipmitool", [...login, "chassis", ...words], options);
+    if (error !== null) throw new Error(`${name}: ${causeOf(error, quote(stderr, [password]))}`);
+    return stdout;
+  };
   const read = async (): Promise<PowerReading> => {
     const output = await run("power", "status");
     const power = /^Chassis Power is (on|off)$/m.exec(output)?.[1] as "on" | "off" | undefined;
