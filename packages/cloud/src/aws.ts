@@ -14,9 +14,9 @@ import { makeSecretsManager } from "./aws/secrets-manager.ts";
 import { makeSecrets } from "./aws/secrets.ts";
 import { makeServices, type ServiceSeams } from "./aws/services.ts";
 import { asEffect } from "./contract/failure.ts";
-import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import { asPeer, clusterLabels } from "./contract/labels.ts";
 import type { JudgedMachine, PreflightRequest } from "./contract/preflight.ts";
-import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
+import type { CloudProvider } from "./contract/provider.ts";
 
 export interface AwsOptions extends PreflightRequest<JudgedMachine> {
   readonly cluster: string;
@@ -75,10 +75,3 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
     ),
   };
 }
-
-const asPeer = (instance: Instance): Peer => ({
-  node: instance.labels[labelKeys.node] ?? instance.name,
-  address: instance.address,
-  instance: instance.id,
-  state: instance.state,
-});

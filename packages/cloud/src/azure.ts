@@ -19,8 +19,8 @@ import { makeApiClient } from "./http/api-client.ts";
 import { endpointsFrom } from "./http/endpoints.ts";
 import type { RateLimits } from "./http/rate-limiter.ts";
 import type { Signer } from "./http/signer.ts";
-import { clusterLabels, labelKeys } from "./contract/labels.ts";
-import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
+import { asPeer, clusterLabels } from "./contract/labels.ts";
+import type { CloudProvider } from "./contract/provider.ts";
 
 /** 200 writes of one principal in one subscription at once, refilled ten a second. Reads have more, and share it here. */
 const managementLimits: RateLimits = { burst: 200, perSecond: 10, waitingMax: 1000 };
@@ -94,10 +94,3 @@ function restOf(base: URL, signer: Signer, account: string, limits: RateLimits, 
   });
   return makeRest(client, base, clock, times.pollMs);
 }
-
-const asPeer = (instance: Instance): Peer => ({
-  node: instance.labels[labelKeys.node] ?? instance.name,
-  address: instance.address,
-  instance: instance.id,
-  state: instance.state,
-});

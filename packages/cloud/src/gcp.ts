@@ -20,9 +20,9 @@ import type { Clock, Random } from "./http/clock.ts";
 import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
-import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import { asPeer, clusterLabels } from "./contract/labels.ts";
 import type { PreflightRequest } from "./contract/preflight.ts";
-import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
+import type { CloudProvider } from "./contract/provider.ts";
 
 export interface GcpOptions extends PreflightRequest<WantedMachine> {
   readonly cluster: string;
@@ -94,13 +94,6 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
     }),
   };
 }
-
-const asPeer = (instance: Instance): Peer => ({
-  node: instance.labels[labelKeys.node] ?? instance.name,
-  address: instance.address,
-  instance: instance.id,
-  state: instance.state,
-});
 
 async function fileOrNull(path: string): Promise<string | null> {
   try {

@@ -19,9 +19,9 @@ import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import { bearer } from "./http/signer.ts";
 import type { Transport } from "./http/transport.ts";
-import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import { asPeer, clusterLabels } from "./contract/labels.ts";
 import type { JudgedMachine, PreflightRequest } from "./contract/preflight.ts";
-import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
+import type { CloudProvider } from "./contract/provider.ts";
 import { envSecrets } from "./secrets/env-secrets.ts";
 
 export interface HetznerOptions extends PreflightRequest<JudgedMachine> {
@@ -84,13 +84,6 @@ export function makeHetznerProvider(options: HetznerOptions, seams: HetznerSeams
     preflight: asEffect((signal) => preflight(api, options.region, options.machine, signal, options, clock.now)),
   };
 }
-
-const asPeer = (instance: Instance): Peer => ({
-  node: instance.labels[labelKeys.node] ?? instance.name,
-  address: instance.address,
-  instance: instance.id,
-  state: instance.state,
-});
 
 /** Two tokens are taken for two accounts, which at worst counts one project's calls twice. The digest gives nothing away. */
 const accountOf = (base: URL, token: Redacted): string =>

@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import { toMillis } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { applyLabels, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./contract/labels.ts";
+import { applyLabels, asPeer, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./contract/labels.ts";
 import { awaitInstance, powerInstance, removeInstance, settle, type Daemon, type LocalFolders } from "./local/instance.ts";
 import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { makeFolder } from "./local/durable-file.ts";
@@ -28,7 +28,6 @@ import type {
   InstanceState,
   LabelPatch,
   Labels,
-  Peer,
 } from "./contract/provider.ts";
 
 export interface LocalOptions {
@@ -212,13 +211,6 @@ function stateOf(record: InstanceRecord, alive: boolean): readonly [InstanceStat
   if (record.power === "on") return alive ? ["running", "running"] : ["failed", "ended by itself"];
   return alive ? ["stopping", "ending"] : ["stopped", "stopped"];
 }
-
-const asPeer = (instance: Instance): Peer => ({
-  node: instance.labels[labelKeys.node] ?? instance.name,
-  address: instance.address,
-  instance: instance.id,
-  state: instance.state,
-});
 
 function specFault(options: LocalOptions, spec: InstanceSpec): string | null {
   if (spec.key.cluster !== options.cluster) return `this provider serves ${options.cluster}, not ${spec.key.cluster}`;

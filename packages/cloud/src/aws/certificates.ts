@@ -3,14 +3,14 @@
  * must put there; keys never leave ACM, so they serve the vendor's load balancers only.
  */
 import { createHash } from "node:crypto";
-import { asEffect } from "../contract/failure.ts";
+import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { inTurns } from "../contract/in-turns.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { Certificates, CertificateState, DnsRecord, Labels, ManagedCertificate } from "../contract/provider.ts";
 import type { Acm, AcmCertificate, ImportRequest } from "./acm.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 
 export interface CertificateParts {
   readonly acm: Acm;
@@ -177,11 +177,6 @@ async function dropUnused(parts: CertificateParts, arn: string, signal: AbortSig
   const { InUseBy: users = [] } = (await parts.acm.describe(arn, signal).catch(absentAsNull)) ?? {};
   if (users.length === 0) await drop(parts, arn, signal);
 }
-
-const absentAsNull = (failure: unknown): null => {
-  if (failedAs(failure, "NotFound")) return null;
-  throw failure;
-};
 
 function refuseLabels(op: string, labels: Labels): void {
   const wrong = labelFault(labels);

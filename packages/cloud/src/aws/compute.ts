@@ -1,11 +1,12 @@
 /** Instances on EC2. Nothing is remembered between calls: what is true is asked of the vendor each time. */
 import { createHash } from "node:crypto";
-import { millis, toMillis } from "effect/Duration";
+import { millis } from "effect/Duration";
 import { adoptionFault } from "../contract/adoption.ts";
-import { bookedLabels, bookKeysIn, cloudSpecFault, instanceName } from "../contract/derivation.ts";
-import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { bookedLabels, cloudSpecFault, instanceName } from "../contract/derivation.ts";
+import { absentAsNull, CloudFailure, failedAs } from "../contract/failure.ts";
+import { vendorCompute } from "../contract/vendor-compute.ts";
 import type { Clock } from "../http/clock.ts";
-import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../contract/labels.ts";
+import { applyLabels, clusterLabels, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type {
   Compute,
@@ -18,7 +19,7 @@ import type {
   PowerAction,
 } from "../contract/provider.ts";
 import type { Ec2, Ec2Instance, RunInstance } from "./ec2.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import type { Images } from "./images.ts";
 import { describeInstance, isOf, livingStates } from "./instance.ts";
 
@@ -54,17 +55,17 @@ const unknownCode = "InvalidInstanceID.NotFound";
 /** The vendor's limit, before base64. */
 const userDataBytesMax = 16 * 1024;
 
-export function makeCompute(parts: ComputeParts): Compute {
-  return {
-    ensure: (spec) => asEffect((signal) => ensure(parts, spec, signal)),
-    get: (id) => asEffect(async (signal) => describeInstance(await known(parts, "get", id, signal))),
-    list: (selector) => asEffect((signal) => list(parts, selector, signal)),
-    delete: (id) => asEffect((signal) => remove(parts, id, signal)),
-    power: (id, action) => asEffect((signal) => power(parts, id, action, signal)),
-    label: (id, patch) => asEffect((signal) => label(parts, id, patch, signal)),
-    awaitState: (id, want, within) => asEffect((signal) => awaitState(parts, id, want, toMillis(within), signal)),
-  };
-}
+export const makeCompute = (parts: ComputeParts): Compute =>
+  vendorCompute(parts, {
+    fault,
+    ensure,
+    list,
+    remove,
+    label,
+    awaitState,
+    get: async (op, id, signal) => describeInstance(await known(parts, op, id, signal)),
+    power: (id, action, signal) => power(parts, id, action, signal),
+  });
 
 /**
  * Looks first, then creates under a token made of cluster, node and attempt: however often that is repeated, by whomever, the vendor
@@ -145,8 +146,6 @@ async function findInstance(
 }
 
 async function list({ ec2 }: ComputeParts, selector: Labels, signal: AbortSignal): Promise<readonly Instance[]> {
-  const wrong = labelFault(selector);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: "list", message: wrong });
   const found = await ec2.instances({ labels: selector, states: livingStates }, signal);
   return found.map(describeInstance).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -185,11 +184,6 @@ async function remove(parts: ComputeParts, id: InstanceId, signal: AbortSignal):
   throw fault({ _tag: "Deadline", waitedFor: millis(times.deleteMs), op: `delete ${id}`, message });
 }
 
-const absentAsNull = (failure: unknown): null => {
-  if (failedAs(failure, "NotFound")) return null;
-  throw failure;
-};
-
 /** The vendor itself turns a graceful stop hard when the guest does not end within minutes; that cannot be forbidden. */
 async function power(parts: ComputeParts, id: InstanceId, action: PowerAction, signal: AbortSignal): Promise<void> {
   const { ec2, clock, times } = parts;
@@ -220,9 +214,6 @@ async function power(parts: ComputeParts, id: InstanceId, action: PowerAction, s
 /** The vendor merges, tag by tag. What comes back is as it will be: reads of tags lag behind. */
 async function label(parts: ComputeParts, id: InstanceId, patch: LabelPatch, signal: AbortSignal): Promise<Instance> {
   const { set = {}, unset = [] } = patch;
-  const hidden = bookKeysIn([...Object.keys(set), ...unset]);
-  const wrong = patchFault(patch) ?? (hidden.length > 0 ? `label ${hidden.join(", ")} belongs to the provider` : null);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: `label ${id}`, message: wrong });
   const instance = await own(parts, "label", id, signal);
   if (Object.keys(set).length > 0) await parts.ec2.createTags(id, set, signal);
   if (unset.length > 0) await parts.ec2.deleteTags(id, unset, signal);

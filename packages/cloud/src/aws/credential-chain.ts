@@ -4,10 +4,10 @@
  * one; a fault in it is not passed over. A profile that was chosen by name for this cluster comes before the environment.
  */
 import { make as redact } from "effect/Redacted";
-import { CloudFailure } from "../contract/failure.ts";
+import { CloudFailure, failedAs } from "../contract/failure.ts";
 import { makeExpiring, type Fetched } from "../http/expiring.ts";
 import { credentialsFrom, fixedCredentials, type AwsCredentials, type CredentialSource } from "./credentials.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { containerCredentials, instanceCredentials, isContainer, tokenIn, type MetadataParts } from "./instance-credentials.ts";
 import { loadProfiles, planOf, type Plan } from "./profiles.ts";
 import type { Sts } from "./sts.ts";

@@ -4,12 +4,11 @@
  */
 import { millis } from "effect/Duration";
 import type { Without } from "../contract/failure.ts";
+import { type Meaning } from "../contract/failure.ts";
 import { parseJson } from "../http/json.ts";
 import { retryAfterMs } from "../http/retry.ts";
 import type { HttpResponse } from "../http/transport.ts";
 import { parseAnswer } from "./xml.ts";
-
-type Meaning = Without<"provider" | "op" | "message" | "code" | "status" | "requestId">;
 
 const groups: readonly (readonly [Meaning, string])[] = [
   [

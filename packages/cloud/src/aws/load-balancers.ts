@@ -3,14 +3,14 @@
  * end within the group's deregistration delay.
  */
 import { millis, toMillis } from "effect/Duration";
-import { asEffect } from "../contract/failure.ts";
+import { asEffect, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { labelFault } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { Ec2 } from "./ec2.ts";
 import type { Elb, Target, TargetGroup } from "./elb.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { livingStates } from "./instance.ts";
 
 export interface BalancerParts {

@@ -1,8 +1,8 @@
 /** What preflight says of subnets and security groups. */
+import { failedAs } from "../contract/failure.ts";
 import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, SecurityGroup, Subnet } from "./catalogue.ts";
-import { failedAs } from "./failure.ts";
 
 export interface Wanted {
   readonly machines: readonly JudgedMachine[];

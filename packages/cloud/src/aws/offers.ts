@@ -1,10 +1,10 @@
 /** What preflight says of instance types, zones and images: each by itself, with what EC2 offers in its place. */
+import { failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
 import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, InstanceType } from "./catalogue.ts";
-import { failedAs } from "./failure.ts";
 import type { Images } from "./images.ts";
 
 export interface OfferParts {

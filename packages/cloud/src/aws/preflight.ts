@@ -1,11 +1,10 @@
 /** Could every instance that a cluster may ask for be made with these credentials: by a dry run that the vendor offers, and by its lists. */
-import { CloudFailure } from "../contract/failure.ts";
+import { CloudFailure, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { passed, refused, type JudgedMachine, type PreflightRequest } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { makeCatalogue } from "./catalogue.ts";
 import type { Ec2, RunInstance } from "./ec2.ts";
-import { failedAs } from "./failure.ts";
 import type { Images } from "./images.ts";
 import { asked, networkChecks } from "./network-checks.ts";
 import { offerChecks } from "./offers.ts";

@@ -5,10 +5,9 @@ import { value as reveal } from "effect/Redacted";
 import type { Clock } from "../http/clock.ts";
 import type { Signer } from "../http/signer.ts";
 import type { HttpRequest } from "../http/transport.ts";
-import { CloudFailure } from "../contract/failure.ts";
+import { CloudFailure, failedAs } from "../contract/failure.ts";
 import { confidentialOf, type AwsCredentials, type CredentialSource } from "./credentials.ts";
 import { refusalCode } from "./errors.ts";
-import { failedAs } from "./failure.ts";
 
 /** A refusal by this much more than the difference we already reckon with is about the clocks. */
 const skewMinMs = 60_000;

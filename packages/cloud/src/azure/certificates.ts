@@ -3,11 +3,11 @@
  * deleted is kept for the vault's own time, and its name with it.
  */
 import { X509Certificate } from "node:crypto";
-import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { absentAsNull, asEffect, CloudFailure, failedAs } from "../contract/failure.ts";
 import { inTurns } from "../contract/in-turns.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { Certificates, Labels, ManagedCertificate } from "../contract/provider.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { vaultNameGrammar, type CertificatePolicy, type Vault, type VaultCertificate } from "./vault.ts";
 
 const atOnce = 4;
@@ -133,11 +133,6 @@ async function look(vault: Vault, name: string, signal: AbortSignal): Promise<Se
   const domains = asked.x509_props?.sans?.dns_names ?? [];
   return { shown: { ref: name, name, domains, state, notAfter: null }, stored, tags };
 }
-
-const absentAsNull = (failure: unknown): null => {
-  if (failedAs(failure, "NotFound")) return null;
-  throw failure;
-};
 
 /** What the vault would show of it: DER as base64. */
 function leafOf(chain: string, op: string): string {

@@ -1,11 +1,10 @@
 /** Azure's machines, their cards, addresses and tags: one function for each call that the provider makes. */
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import { CloudFailure } from "../contract/failure.ts";
+import { CloudFailure, failedAs } from "../contract/failure.ts";
 import { ignoreBody, sparseJsonReader } from "../http/json.ts";
 import type { Labels } from "../contract/provider.ts";
 import { nothing, type Rest, type Pending } from "./rest.ts";
 import type { CreateMachine } from "./create-body.ts";
-import { failedAs } from "./failure.ts";
 import { CardShape, MachineShape, MachineStatusShape, PublicAddressShape, TagsShape } from "./shapes.ts";
 import type { Card, Machine } from "./shapes.ts";
 

@@ -1,17 +1,16 @@
 /** Instances on Azure. Nothing is remembered between calls: what is true is asked of the vendor each time. */
-import { millis, toMillis } from "effect/Duration";
+import { millis } from "effect/Duration";
 import { adoptionFault } from "../contract/adoption.ts";
-import { awaitInstance } from "../contract/await-state.ts";
-import { bookKeysIn } from "../contract/derivation.ts";
-import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { absentAsNull, failedAs } from "../contract/failure.ts";
+import { findOrCreate, vendorCompute } from "../contract/vendor-compute.ts";
 import type { Clock } from "../http/clock.ts";
-import { applyLabels, carries, labelFault, patchFault } from "../contract/labels.ts";
+import { applyLabels, carries } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels } from "../contract/provider.ts";
+import type { Compute, Instance, InstanceId, InstanceSpec, LabelPatch, Labels } from "../contract/provider.ts";
 import type { Rest } from "./rest.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { createBody, type CreateMachine, type Place } from "./create-body.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { configurationsOf, describeMachine, idParts, isDeleting, isFailed, isOf } from "./machine.ts";
 import type { AzureTimes } from "./options.ts";
 import { powerMachine } from "./power.ts";
@@ -25,68 +24,42 @@ export interface ComputeParts {
   readonly times: AzureTimes;
 }
 
-/** Creates of one `ensure` whose outcome was not known. */
-const createsMax = 8;
-
-export function makeCompute(parts: ComputeParts): Compute {
-  return {
-    ensure: (spec) => asEffect((signal) => ensure(parts, spec, signal)),
-    get: (id) => asEffect(async (signal) => shown(parts, await machineOf(parts, "get", id, signal), signal)),
-    list: (selector) => asEffect((signal) => list(parts, selector, signal)),
-    delete: (id) => asEffect((signal) => remove(parts, id, signal)),
-    power: (id, action) =>
-      asEffect(async (signal) => powerMachine(parts, await ownMachine(parts, action, id, signal), action, signal)),
-    label: (id, patch) => asEffect((signal) => label(parts, id, patch, signal)),
-    awaitState: (id, want, within) => asEffect((signal) => awaitState(parts, id, want, toMillis(within), signal)),
-  };
-}
+export const makeCompute = (parts: ComputeParts): Compute =>
+  vendorCompute(parts, {
+    fault,
+    ensure,
+    list,
+    remove,
+    label,
+    get: async (op, id, signal) => shown(parts, await machineOf(parts, op, id, signal), signal),
+    power: async (id, action, signal) => powerMachine(parts, await ownMachine(parts, action, id, signal), action, signal),
+  });
 
 /**
- * Looks first, creates, and when it cannot know whether that made one, waits and looks again. The name is the resource itself, so
- * looking by it misses none, and the vendor refuses a second. Waits until the vendor has found a host, because that it has none
- * is told only then; what is left of such a create is removed, so that another zone or size can be tried.
+ * The name is the resource itself, so looking by it misses none. Waits until the vendor has found a host, because that it has none is told
+ * only then; what is left of such a create is removed, so that another zone or size can be tried.
  */
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
-  const { api, clock, times } = parts;
+  const { api } = parts;
   const op = `ensure ${spec.name}`;
   const { name, body } = createBody(parts.place, spec, op);
-  const until = clock.now() + times.ensureMs;
-  let unsure: CloudFailure | null = null;
-  let isLost = false;
-  for (let tried = 0; ;) {
-    const found = await api.machine(name, signal).catch(absentAsNull);
-    if (found !== null && !isDeleting(found)) {
+  return findOrCreate(parts, signal, {
+    op,
+    fault,
+    find: () => api.machine(name, signal).catch(absentAsNull),
+    adopt: (found) => {
+      if (isDeleting(found)) return null;
       const wrong = adoptionFault(found.tags ?? {}, spec, `virtual machine ${name}`);
       if (wrong !== null) throw fault({ ...wrong, op });
-      return { instance: await shown(parts, found, signal), created: isLost };
-    }
-    if (clock.now() >= until || tried >= createsMax) {
-      const message = `${name} is still being deleted after ${times.ensureMs} ms`;
-      throw unsure ?? fault({ _tag: "Deadline", waitedFor: millis(times.ensureMs), op, message });
-    }
-    if (found !== null) {
-      await clock.sleep(times.pollMs, signal);
-      continue;
-    }
-    tried += 1;
-    try {
+      return shown(parts, found, signal);
+    },
+    create: async () => {
       await createOnce(parts, name, body, spec, op, signal);
-      return { instance: await shown(parts, await api.machine(name, signal), signal), created: true };
-    } catch (failure) {
-      if (!isUnsure(failure)) throw failure;
-      unsure = failure;
-      isLost ||= failure.error._tag === "Transient";
-      // Each time longer, and each time at least as long as the vendor may lag.
-      await clock.sleep(times.consistencyMs * tried, signal);
-    }
-  }
+      return shown(parts, await api.machine(name, signal), signal);
+    },
+    stuck: () => `${name} is still being deleted`,
+  });
 }
-
-/** There may be one now: the answer was lost, or the name is taken by another who was faster. */
-const isUnsure = (failure: unknown): failure is CloudFailure =>
-  failure instanceof CloudFailure &&
-  ((failure.error._tag === "Transient" && failure.error.maybeApplied) ||
-    (failure.error._tag === "Conflict" && failure.error.kind === "exists"));
 
 /** Resolves when the machine has a host, or the vendor still looks for one after `acceptMs`. */
 async function createOnce(
@@ -126,8 +99,6 @@ async function clear(parts: ComputeParts, name: string, spec: InstanceSpec, sign
 /** What carries all labels. The list of the group has no states and that of states has no labels: they are put together. */
 async function list(parts: ComputeParts, selector: Labels, signal: AbortSignal): Promise<readonly Instance[]> {
   const { api } = parts;
-  const wrong = labelFault(selector);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: "list", message: wrong });
   const [machines, statuses, cards] = await Promise.all([
     api.machines(signal),
     // Who may not see the whole subscription asks for each.
@@ -240,33 +211,13 @@ async function isStill({ api }: ComputeParts, machine: Machine, signal: AbortSig
   return now?.properties.vmId === machine.properties.vmId;
 }
 
-const absentAsNull = (failure: unknown): null => {
-  if (failedAs(failure, "NotFound")) return null;
-  throw failure;
-};
-
 /** The vendor merges by itself, so that two who set different labels do not undo each other. */
 async function label(parts: ComputeParts, id: InstanceId, patch: LabelPatch, signal: AbortSignal): Promise<Instance> {
   const { set = {}, unset = [] } = patch;
-  const hidden = bookKeysIn([...Object.keys(set), ...unset]);
-  const wrong = patchFault(patch) ?? (hidden.length > 0 ? `label ${hidden.join(", ")} belongs to the provider` : null);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: `label ${id}`, message: wrong });
   const machine = await ownMachine(parts, "label", id, signal);
   const { tags = {} } = machine;
   const gone = Object.fromEntries(unset.flatMap((key) => (tags[key] === undefined ? [] : [[key, tags[key]]])));
   if (Object.keys(set).length > 0) await parts.api.changeTags(machine.id, "Merge", set, signal);
   if (Object.keys(gone).length > 0) await parts.api.changeTags(machine.id, "Delete", gone, signal);
   return shown(parts, { ...machine, tags: applyLabels(tags, patch) }, signal);
-}
-
-function awaitState(
-  parts: ComputeParts,
-  id: InstanceId,
-  want: readonly InstanceState[],
-  withinMs: number,
-  signal: AbortSignal,
-): Promise<Instance> {
-  const { clock, times } = parts;
-  const wait = { clock, everyMs: times.pollMs, withinMs, fault };
-  return awaitInstance(wait, id, want, signal, async () => shown(parts, await machineOf(parts, "await", id, signal), signal));
 }

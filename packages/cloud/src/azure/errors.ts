@@ -1,11 +1,11 @@
 /** What Azure's refusals mean: Resource Manager, Key Vault and the directory. The code decides, the status only where there is no code. */
 import { millis } from "effect/Duration";
 import type { Without } from "../contract/failure.ts";
+import { meaningOfStatus, type Meaning } from "../contract/failure.ts";
 import { parseJson } from "../http/json.ts";
 import { retryAfterMs } from "../http/retry.ts";
 import type { HttpResponse } from "../http/transport.ts";
 
-type Meaning = Without<"provider" | "op" | "message" | "code" | "status" | "requestId">;
 type Classified = Without<"provider" | "op">;
 
 const groups: readonly (readonly [Meaning, readonly string[]])[] = [
@@ -68,14 +68,6 @@ function meaningOfCodes(codes: readonly string[], message: string): Meaning | nu
   return null;
 }
 
-/** Without the vendor's word it may be a proxy that speaks, or half of an answer: nothing is gone or wrong because of such. */
-function byStatus(status: number): Meaning {
-  if (status === 401) return { _tag: "Auth", kind: "unauthenticated" };
-  if (status === 403) return { _tag: "Auth", kind: "forbidden" };
-  if (status === 429) return { _tag: "Throttled" };
-  return { _tag: "Transient", maybeApplied: true };
-}
-
 /** `{error: {code, message, details: [], innererror: {}}}`. */
 export function classifyAzure(response: HttpResponse, now: number): Classified {
   const { status, headers } = response;
@@ -87,7 +79,7 @@ export function classifyAzure(response: HttpResponse, now: number): Classified {
   const context = { status, message, ...(code === undefined ? {} : { code }), ...(requestId === undefined ? {} : { requestId }) };
   // A code that is new to us comes from the vendor all the same: below 500 it has refused, and repeating would not help.
   const byNewCode: Meaning = status < 500 ? { _tag: "Invalid" } : { _tag: "Transient", maybeApplied: true };
-  const meaning = codes.length === 0 ? byStatus(status) : (meaningOfCodes(codes, message) ?? byNewCode);
+  const meaning = codes.length === 0 ? meaningOfStatus(status) : (meaningOfCodes(codes, message) ?? byNewCode);
   // The vendor throttles with several words; the status is the same for all.
   return withRetryAfter(status === 429 ? { _tag: "Throttled" } : meaning, context, headers["retry-after"], now);
 }

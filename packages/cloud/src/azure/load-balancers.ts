@@ -4,13 +4,13 @@
  * its machine there.
  */
 import { toMillis } from "effect/Duration";
-import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { asEffect, CloudFailure, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { sparseJsonReader } from "../http/json.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers } from "../contract/provider.ts";
 import { versions, type ComputeApi } from "./compute-api.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { configurationsOf, idParts, instanceId } from "./machine.ts";
 import { nothing, type Rest } from "./rest.ts";
 import { PoolShape, type Machine, type Pool, type PoolAddress } from "./shapes.ts";

@@ -5,7 +5,7 @@
 import { createHash, createPrivateKey, randomUUID, X509Certificate, type KeyObject } from "node:crypto";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import { CloudFailure } from "../contract/failure.ts";
+import { CloudFailure, failedAs } from "../contract/failure.ts";
 import { makeApiClient, type ApiCall, type ApiClient } from "../http/api-client.ts";
 import { endpointsFrom, metadataFrom } from "../http/endpoints.ts";
 import { makeExpiring, type Expiring } from "../http/expiring.ts";
@@ -15,7 +15,7 @@ import type { Signer } from "../http/signer.ts";
 import { tokenSigner } from "../http/token-signer.ts";
 import type { AzureCredentials } from "./credentials.ts";
 import { classifyLogin } from "./errors.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import type { AzureOptions, AzureSeams } from "./options.ts";
 
 /** For whom a token is. One for the one is refused by the other. */

@@ -1,5 +1,6 @@
 /** Could the cluster's machines be made with these credentials, in these zones, of these sizes, in this network: asked without making one. */
 import { asked } from "../contract/asked.ts";
+import { failedAs } from "../contract/failure.ts";
 import type { Reading } from "../http/api-client.ts";
 import { sparseJsonReader } from "../http/json.ts";
 import type { HttpResponse } from "../http/transport.ts";
@@ -7,7 +8,6 @@ import { distinct, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { versions } from "./compute-api.ts";
 import { resourceId } from "./create-body.ts";
-import { failedAs } from "./failure.ts";
 import { machineChecks, theRegion } from "./preflight-machines.ts";
 import { networkChecks } from "./preflight-network.ts";
 import { assign, isPermitted, nameOf, readerHint, type Place, type PreflightParts } from "./preflight-parts.ts";

@@ -30,3 +30,26 @@ export const asEffect = <A>(run: (signal: AbortSignal) => Promise<A>): Effect<A,
       throw error;
     },
   });
+
+/** What a vendor's code or status means, apart from the call that met it. */
+export type Meaning = Without<"provider" | "op" | "message" | "code" | "status" | "requestId">;
+
+/** For an answer without the vendor's word. It may be a proxy that speaks, or half of an answer: nothing is gone or wrong because of such. */
+export function meaningOfStatus(status: number): Meaning {
+  if (status === 401) return { _tag: "Auth", kind: "unauthenticated" };
+  if (status === 403) return { _tag: "Auth", kind: "forbidden" };
+  if (status === 429) return { _tag: "Throttled" };
+  return { _tag: "Transient", maybeApplied: true };
+}
+
+type FailedAs<Tag extends CloudError["_tag"]> = CloudFailure & { readonly error: Extract<CloudError, { readonly _tag: Tag }> };
+
+/** Did it fail so? */
+export const failedAs = <Tag extends CloudError["_tag"]>(failure: unknown, tag: Tag): failure is FailedAs<Tag> =>
+  failure instanceof CloudFailure && failure.error._tag === tag;
+
+/** NotFound as null; every other failure goes on. */
+export const absentAsNull = (failure: unknown): null => {
+  if (failedAs(failure, "NotFound")) return null;
+  throw failure;
+};

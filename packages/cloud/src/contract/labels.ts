@@ -2,7 +2,7 @@
  * Labels are how Aether knows its own things again. The grammar is the narrowest of all providers (GCP's), so that
  * what works in one place works in every place.
  */
-import type { LabelPatch, Labels } from "./provider.ts";
+import type { Instance, LabelPatch, Labels, Peer } from "./provider.ts";
 
 export const labelKeys = {
   managed: "aether-managed",
@@ -71,3 +71,10 @@ export const applyLabels = (labels: Labels, patch: LabelPatch): Labels => {
   const gone = new Set(patch.unset);
   return { ...Object.fromEntries(Object.entries(labels).filter(([key]) => !gone.has(key))), ...patch.set };
 };
+
+export const asPeer = (instance: Instance): Peer => ({
+  node: instance.labels[labelKeys.node] ?? instance.name,
+  address: instance.address,
+  instance: instance.id,
+  state: instance.state,
+});

@@ -5,13 +5,13 @@
 import { createHash } from "node:crypto";
 import { millis } from "effect/Duration";
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { asEffect } from "../contract/failure.ts";
+import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { carries, labelFault } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { Certificates, CertificateState, DnsRecord, Labels, ManagedCertificate } from "../contract/provider.ts";
 import type { CertificateApi, NewCertificate } from "./certificate-api.ts";
-import { absentAsNull, failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { lastPart, type DnsAuthorization, type GcpCertificate, type LongOperation } from "./shapes.ts";
 
 export interface CertificateParts {

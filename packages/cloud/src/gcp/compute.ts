@@ -1,13 +1,12 @@
 /** Instances on Compute Engine. Nothing is remembered between calls: what is true is asked of the vendor each time. */
-import { millis, toMillis } from "effect/Duration";
+import { millis } from "effect/Duration";
 import { adoptionFault } from "../contract/adoption.ts";
-import { awaitInstance } from "../contract/await-state.ts";
-import { bookKeysIn } from "../contract/derivation.ts";
-import { asEffect, CloudFailure } from "../contract/failure.ts";
-import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../contract/labels.ts";
+import { absentAsNull, CloudFailure } from "../contract/failure.ts";
+import { applyLabels, clusterLabels, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels } from "../contract/provider.ts";
-import { absentAsNull, fault } from "./failure.ts";
+import type { Compute, Instance, InstanceId, InstanceSpec, LabelPatch, Labels } from "../contract/provider.ts";
+import { findOrCreate, vendorCompute } from "../contract/vendor-compute.ts";
+import { fault } from "./failure.ts";
 import { describeInstance, isMeantOff, labelsOf } from "./instance.ts";
 import { known, own, relabel, type ComputeParts } from "./owned.ts";
 import { powerInstance } from "./power.ts";
@@ -15,63 +14,44 @@ import { createRequestId, drawnRequestId } from "./request-id.ts";
 import { lastPart, type GcpInstance, type Operation } from "./shapes.ts";
 import { desiredInstanceOf, type DesiredInstance } from "./desired-instance.ts";
 
-/** Creates of one `ensure` whose outcome was not known. */
-const createsMax = 8;
 /** Requests under which an attempt may fail before it is really refused: an older failure of the same attempt is repeated to us. */
 const replaysMax = 5;
 
-export function makeCompute(parts: ComputeParts): Compute {
-  return {
-    ensure: (spec) => asEffect((signal) => ensure(parts, spec, signal)),
-    get: (id) => asEffect(async (signal) => describeInstance(await known(parts, "get", id, signal))),
-    list: (selector) => asEffect((signal) => list(parts, selector, signal)),
-    delete: (id) => asEffect((signal) => remove(parts, id, signal)),
-    power: (id, action) => asEffect(async (signal) => powerInstance(parts, await own(parts, action, id, signal), action, signal)),
-    label: (id, patch) => asEffect((signal) => label(parts, id, patch, signal)),
-    awaitState: (id, want, within) => asEffect((signal) => awaitState(parts, id, want, toMillis(within), signal)),
-  };
-}
+export const makeCompute = (parts: ComputeParts): Compute =>
+  vendorCompute(parts, {
+    fault,
+    ensure,
+    list,
+    remove,
+    label,
+    get: async (op, id, signal) => describeInstance(await known(parts, op, id, signal)),
+    power: async (id, action, signal) => powerInstance(parts, await own(parts, action, id, signal), action, signal),
+  });
 
 /**
- * Looks first, creates, waits for the operation, for only that says whether there was room. The request's id is derived, so however
- * often an answer is lost, and whoever asks again, there is one create; and the name is unique in its zone. `created` is true also
- * when an answer was lost and the instance was there afterwards.
+ * Waits for the operation, for only that says whether there was room. The request's id is derived, so however often an answer is lost, and
+ * whoever asks again, there is one create; and the name is unique in its zone.
  */
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
-  const { clock, times } = parts;
   const op = `ensure ${spec.name}`;
   const desired = desiredInstanceOf(parts, await parts.project(signal), spec, op);
-  const until = clock.now() + times.ensureMs;
-  let unsure: CloudFailure | null = null;
-  let isLost = false;
-  for (let tried = 0; ;) {
-    const found = await findInstance(parts, desired, spec, op, signal);
-    if (found !== null && !isEnding(found)) {
+  return findOrCreate(parts, signal, {
+    op,
+    fault,
+    find: () => findInstance(parts, desired, spec, op, signal),
+    adopt: (found) => {
+      if (isEnding(found)) return null;
       const wrong = adoptionFault(labelsOf(found), spec, `instance ${found.name} in ${lastPart(found.zone)}`);
       if (wrong !== null) throw fault({ ...wrong, op });
       // Until it has found its place it may still vanish again, for lack of room.
-      if (found.status !== "PROVISIONING") return { instance: describeInstance(found), created: isLost };
-    }
-    if (clock.now() >= until || tried >= createsMax) {
-      const message = `${desired.body.name} is still ${found?.status ?? "unknown"} after ${times.ensureMs} ms`;
-      throw unsure ?? fault({ _tag: "Deadline", waitedFor: millis(times.ensureMs), op, message });
-    }
-    if (found !== null) {
-      await clock.sleep(times.pollMs, signal);
-      continue;
-    }
-    tried += 1;
-    try {
+      return found.status === "PROVISIONING" ? null : describeInstance(found);
+    },
+    create: async () => {
       const operation = await create(parts, desired, spec, op, signal);
-      return { instance: describeInstance(await justMade(parts, desired, operation, spec, op, signal)), created: true };
-    } catch (failure) {
-      if (!isUnsure(failure)) throw failure;
-      unsure = failure;
-      isLost ||= failure.error._tag === "Transient";
-      // Each time longer, and each time at least as long as the lists may lag.
-      await clock.sleep(times.consistencyMs * tried, signal);
-    }
-  }
+      return describeInstance(await justMade(parts, desired, operation, spec, op, signal));
+    },
+    stuck: (found) => `${desired.body.name} is still ${found?.status ?? "unknown"}`,
+  });
 }
 
 /** Being deleted, or ending by itself: the vendor says the same of both, and what comes of it is waited for. */
@@ -119,12 +99,6 @@ async function justMade(
   throw fault({ _tag: "Conflict", kind: "stale", op, message });
 }
 
-/** There may be one now: the answer was lost, or the name is taken by what the lists do not show yet. */
-const isUnsure = (failure: unknown): failure is CloudFailure =>
-  failure instanceof CloudFailure &&
-  ((failure.error._tag === "Transient" && failure.error.maybeApplied) ||
-    (failure.error._tag === "Conflict" && failure.error.kind === "exists"));
-
 /** The node's instance: by its labels in any zone, and by its name in this one, which somebody else's may have. */
 async function findInstance(
   { api }: ComputeParts,
@@ -149,8 +123,6 @@ async function findInstance(
 }
 
 async function list({ api }: ComputeParts, selector: Labels, signal: AbortSignal): Promise<readonly Instance[]> {
-  const wrong = labelFault(selector);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: "list", message: wrong });
   const found = await api.instances(selector, signal);
   return found.map(describeInstance).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -174,21 +146,6 @@ async function remove(parts: ComputeParts, id: InstanceId, signal: AbortSignal):
 }
 
 async function label(parts: ComputeParts, id: InstanceId, patch: LabelPatch, signal: AbortSignal): Promise<Instance> {
-  const hidden = bookKeysIn([...Object.keys(patch.set ?? {}), ...(patch.unset ?? [])]);
-  const wrong = patchFault(patch) ?? (hidden.length > 0 ? `label ${hidden.join(", ")} belongs to the provider` : null);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: `label ${id}`, message: wrong });
   const instance = await own(parts, "label", id, signal);
   return describeInstance(await relabel(parts, instance, (labels) => applyLabels(labels, patch), signal));
-}
-
-function awaitState(
-  parts: ComputeParts,
-  id: InstanceId,
-  want: readonly InstanceState[],
-  withinMs: number,
-  signal: AbortSignal,
-): Promise<Instance> {
-  const { clock, times } = parts;
-  const wait = { clock, everyMs: times.pollMs, withinMs, fault };
-  return awaitInstance(wait, id, want, signal, async () => describeInstance(await known(parts, "await", id, signal)));
 }

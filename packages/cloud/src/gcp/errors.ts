@@ -1,11 +1,10 @@
 /** What Google's refusals mean. Its word decides; the status only where it has none. */
 import { millis } from "effect/Duration";
 import type { Without } from "../contract/failure.ts";
+import { meaningOfStatus, type Meaning } from "../contract/failure.ts";
 import { parseJson } from "../http/json.ts";
 import { retryAfterMs } from "../http/retry.ts";
 import type { HttpResponse } from "../http/transport.ts";
-
-type Meaning = Without<"provider" | "op" | "message" | "code" | "status" | "requestId">;
 
 const unauthenticated: Meaning = { _tag: "Auth", kind: "unauthenticated" };
 const forbidden: Meaning = { _tag: "Auth", kind: "forbidden" };
@@ -101,17 +100,6 @@ function untilNextMinuteMs({ headers }: HttpResponse, now: number): number {
 }
 const minuteMs = 60_000;
 
-/**
- * Without the vendor's word it may be a proxy that speaks, or half of an answer. That a thing is not there, or a request is wrong, is
- * never taken from such: a page that says 404 must not make an instance count as gone.
- */
-function byStatus(status: number): Meaning {
-  if (status === 401) return unauthenticated;
-  if (status === 403) return forbidden;
-  if (status === 429) return { _tag: "Throttled" };
-  return lost;
-}
-
 interface Refusal {
   /** The most exact first: a reason, an ErrorInfo's reason, the status's name. */
   readonly codes: readonly string[];
@@ -151,7 +139,7 @@ export function classifyGoogle(response: HttpResponse, now: number): Without<"pr
     ...(known === undefined ? {} : { code: known }),
     ...(refusal?.requestId == null ? {} : { requestId: refusal.requestId }),
   };
-  const meaning = status === 429 ? byStatus(status) : meaningOf(known, status);
+  const meaning = status === 429 ? meaningOfStatus(status) : meaningOf(known, status);
   if (meaning._tag !== "Throttled") return { ...meaning, ...context };
   const delayMs =
     retryAfterMs(response.headers["retry-after"], now) ?? (isMinuteUsed(known) ? untilNextMinuteMs(response, now) : null);
@@ -160,11 +148,11 @@ export function classifyGoogle(response: HttpResponse, now: number): Without<"pr
 
 /** A code that is new to us comes from the vendor all the same: below 500 it has refused, and repeating would not help. */
 function meaningOf(code: string | undefined, status: number): Meaning {
-  if (code === undefined) return byStatus(status);
+  if (code === undefined) return meaningOfStatus(status);
   const known = meaningOfCode(code);
   if (known !== undefined) return known;
   if (status >= 500) return lost;
-  return status === 401 || status === 403 ? byStatus(status) : { _tag: "Invalid" };
+  return status === 401 || status === 403 ? meaningOfStatus(status) : { _tag: "Invalid" };
 }
 
 export interface OperationError {

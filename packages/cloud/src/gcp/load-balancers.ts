@@ -6,12 +6,12 @@
  * that is asked for here is emulated: an endpoint is taken out, gets nothing new, and we wait.
  */
 import { toMillis } from "effect/Duration";
-import { asEffect } from "../contract/failure.ts";
+import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
 import type { Clock, Random } from "../http/clock.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
-import { absentAsNull, failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { idOf, labelsOf, partsOf, type GcpId } from "./instance.ts";
 import type { OperationWaiter } from "./operations.ts";
 import { drawnRequestId } from "./request-id.ts";

@@ -3,11 +3,12 @@
  * operation. The vendor's own `wait` holds an answer for two minutes, longer than a request may take here, so it is asked again.
  */
 import { millis } from "effect/Duration";
+import { failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { classifyOperation } from "./errors.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import type { Operation } from "./shapes.ts";
 
 export interface OperationWaiter {

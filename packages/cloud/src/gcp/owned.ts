@@ -1,10 +1,10 @@
 /** What all that Aether does with an instance on Compute Engine shares: to find it by its id, to know whose it is, to change its labels. */
-import { CloudFailure } from "../contract/failure.ts";
+import { absentAsNull, CloudFailure } from "../contract/failure.ts";
 import type { Clock, Random } from "../http/clock.ts";
 import type { InstanceId, Labels } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { isConditionUnmet } from "./errors.ts";
-import { absentAsNull, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { idOf, isOf, labelsOf, partsOf } from "./instance.ts";
 import type { OperationWaiter } from "./operations.ts";
 import { drawnRequestId } from "./request-id.ts";

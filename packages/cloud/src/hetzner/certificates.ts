@@ -2,12 +2,12 @@
  * Uploaded certificates, for what stands on a load balancer. Those that the vendor issues itself need its DNS, which we do not hold; what
  * is to be issued is signed by the cluster's own CA, and uploaded.
  */
-import { asEffect } from "../contract/failure.ts";
+import { asEffect, failedAs } from "../contract/failure.ts";
 import { domainsFault, isFresh, sameDomains, type CertificateIssuer } from "../certificates/issuer.ts";
 import { carries, labelFault } from "../contract/labels.ts";
 import type { Certificates, ManagedCertificate } from "../contract/provider.ts";
 import type { CertificateUpload, HetznerApi } from "./api.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import type { HetznerCertificate } from "./shapes.ts";
 
 export interface CertificateParts {

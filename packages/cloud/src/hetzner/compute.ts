@@ -1,26 +1,17 @@
 /** Instances on Hetzner. Nothing is remembered between calls: what is true is asked of the vendor each time. */
-import { millis, toMillis } from "effect/Duration";
+import { millis } from "effect/Duration";
 import { adoptionFault } from "../contract/adoption.ts";
-import { awaitInstance } from "../contract/await-state.ts";
-import { bookedLabels, bookKeys, bookKeysIn, cloudSpecFault, instanceName } from "../contract/derivation.ts";
-import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { bookedLabels, bookKeys, cloudSpecFault, instanceName } from "../contract/derivation.ts";
+import { absentAsNull, CloudFailure } from "../contract/failure.ts";
+import { findOrCreate, vendorCompute } from "../contract/vendor-compute.ts";
 import type { Clock } from "../http/clock.ts";
-import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../contract/labels.ts";
+import { applyLabels, clusterLabels, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
-import type {
-  Compute,
-  Instance,
-  InstanceId,
-  InstanceSpec,
-  InstanceState,
-  LabelPatch,
-  Labels,
-  MachineSpec,
-} from "../contract/provider.ts";
+import type { Compute, Instance, InstanceId, InstanceSpec, LabelPatch, Labels, MachineSpec } from "../contract/provider.ts";
 import type { ActionWaiter } from "./actions.ts";
 import type { CreateServer, HetznerApi } from "./api.ts";
 import { classifyAction } from "./errors.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { powerServer } from "./power.ts";
 import { describeServer, isOf, serverId } from "./server.ts";
 import type { Server } from "./shapes.ts";
@@ -59,69 +50,41 @@ export interface ComputeParts {
 
 /** The vendor's limit. */
 const userDataBytesMax = 32 * 1024;
-/** Creates of one `ensure` whose outcome was not known. */
-const createsMax = 8;
 
-export function makeCompute(parts: ComputeParts): Compute {
-  return {
-    ensure: (spec) => asEffect((signal) => ensure(parts, spec, signal)),
-    get: (id) => asEffect(async (signal) => describeServer(await serverOf(parts, "get", id, signal), parts.clock.now())),
-    list: (selector) => asEffect((signal) => list(parts, selector, signal)),
-    delete: (id) => asEffect((signal) => remove(parts, id, signal)),
-    power: (id, action) =>
-      asEffect(async (signal) => powerServer(parts, await ownServer(parts, action, id, signal), action, signal)),
-    label: (id, patch) => asEffect((signal) => label(parts, id, patch, signal)),
-    awaitState: (id, want, within) => asEffect((signal) => awaitState(parts, id, want, toMillis(within), signal)),
-  };
-}
+export const makeCompute = (parts: ComputeParts): Compute =>
+  vendorCompute(parts, {
+    fault,
+    ensure,
+    list,
+    remove,
+    label,
+    get: async (op, id, signal) => describeServer(await serverOf(parts, op, id, signal), parts.clock.now()),
+    power: async (id, action, signal) => powerServer(parts, await ownServer(parts, action, id, signal), action, signal),
+  });
 
-/**
- * Looks first, creates, and when it cannot know whether that made one, waits and looks again. The name is unique at the vendor, so
- * however many ask, and however often an answer is lost, there is one at most. `created` is true also when the answer was
- * lost and the instance was there afterwards.
- */
+/** The name is unique at the vendor, so however many ask, and however often an answer is lost, there is one at most. */
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
-  const { api, clock, times } = parts;
+  const { api, clock } = parts;
   const op = `ensure ${spec.name}`;
   const body = createBody(parts, spec, op);
-  const until = clock.now() + times.ensureMs;
-  let unsure: CloudFailure | null = null;
-  let isLost = false;
-  for (let tried = 0; ;) {
-    const found = await findServer(parts, spec, op, signal);
-    if (found !== null && found.status !== "deleting") {
+  return findOrCreate(parts, signal, {
+    op,
+    fault,
+    find: () => findServer(parts, spec, op, signal),
+    adopt: (found) => {
+      if (found.status === "deleting") return null;
       const wrong = adoptionFault(found.labels, spec, `server ${found.id}`);
       if (wrong !== null) throw fault({ ...wrong, op });
-      return { instance: describeServer(found, clock.now()), created: isLost };
-    }
-    if (clock.now() >= until || tried >= createsMax) {
-      const message = `${body.name} is still being deleted after ${times.ensureMs} ms`;
-      throw unsure ?? fault({ _tag: "Deadline", waitedFor: millis(times.ensureMs), op, message });
-    }
-    if (found !== null) {
-      await clock.sleep(times.pollMs, signal);
-      continue;
-    }
-    tried += 1;
-    try {
+      return describeServer(found, clock.now());
+    },
+    create: async () => {
       const { server, action } = await api.createServer(body, spec.userData, signal);
       if (action.status === "error") throw fault({ ...classifyAction(action.error), op });
-      return { instance: describeServer(server, clock.now()), created: true };
-    } catch (failure) {
-      if (!isUnsure(failure)) throw failure;
-      unsure = failure;
-      isLost ||= failure.error._tag === "Transient";
-      // Each time longer, and each time at least as long as the lists may lag.
-      await clock.sleep(times.consistencyMs * tried, signal);
-    }
-  }
+      return describeServer(server, clock.now());
+    },
+    stuck: () => `${body.name} is still being deleted`,
+  });
 }
-
-/** There may be one now: the answer was lost, or the name is taken by what the lists do not show yet. */
-const isUnsure = (failure: unknown): failure is CloudFailure =>
-  failure instanceof CloudFailure &&
-  ((failure.error._tag === "Transient" && failure.error.maybeApplied) ||
-    (failure.error._tag === "Conflict" && failure.error.kind === "exists"));
 
 function createBody(parts: ComputeParts, spec: InstanceSpec, op: string): CreateServer {
   const invalid = (message: string): CloudFailure => fault({ _tag: "Invalid", op, message });
@@ -170,8 +133,6 @@ async function findServer(parts: ComputeParts, spec: InstanceSpec, op: string, s
 }
 
 async function list({ api, clock }: ComputeParts, selector: Labels, signal: AbortSignal): Promise<readonly Instance[]> {
-  const wrong = labelFault(selector);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: "list", message: wrong });
   const servers = await api.servers({ selector }, signal);
   const now = clock.now();
   return servers.map((server) => describeServer(server, now)).toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -206,31 +167,9 @@ async function remove(parts: ComputeParts, id: InstanceId, signal: AbortSignal):
   throw fault({ _tag: "Deadline", waitedFor: millis(times.deleteMs), op: `delete ${server.name}`, message });
 }
 
-const absentAsNull = (failure: unknown): null => {
-  if (failedAs(failure, "NotFound")) return null;
-  throw failure;
-};
-
 /** The vendor replaces all labels at once and has no way to notice another writer: one writer at a time is the caller's promise. */
 async function label(parts: ComputeParts, id: InstanceId, patch: LabelPatch, signal: AbortSignal): Promise<Instance> {
-  const hidden = bookKeysIn([...Object.keys(patch.set ?? {}), ...(patch.unset ?? [])]);
-  const wrong = patchFault(patch) ?? (hidden.length > 0 ? `label ${hidden.join(", ")} belongs to the provider` : null);
-  if (wrong !== null) throw fault({ _tag: "Invalid", op: `label ${id}`, message: wrong });
   const server = await ownServer(parts, "label", id, signal);
   const labels = applyLabels(server.labels, patch);
   return describeServer(await parts.api.setLabels(server.id, labels, signal), parts.clock.now());
-}
-
-function awaitState(
-  parts: ComputeParts,
-  id: InstanceId,
-  want: readonly InstanceState[],
-  withinMs: number,
-  signal: AbortSignal,
-): Promise<Instance> {
-  const { clock, times } = parts;
-  const wait = { clock, everyMs: times.pollMs, withinMs, fault };
-  return awaitInstance(wait, id, want, signal, async () =>
-    describeServer(await serverOf(parts, "await", id, signal), clock.now()),
-  );
 }

@@ -1,11 +1,10 @@
 /** What Hetzner's refusals mean. The code decides, the status only where there is no code. */
 import { millis } from "effect/Duration";
 import type { Without } from "../contract/failure.ts";
+import { meaningOfStatus, type Meaning } from "../contract/failure.ts";
 import { parseJson } from "../http/json.ts";
 import { retryAfterMs } from "../http/retry.ts";
 import type { HttpResponse } from "../http/transport.ts";
-
-type Meaning = Without<"provider" | "op" | "message" | "code" | "status" | "requestId">;
 
 const meanings: Readonly<Record<string, Meaning>> = {
   unauthorized: { _tag: "Auth", kind: "unauthenticated" },
@@ -33,17 +32,6 @@ const meanings: Readonly<Record<string, Meaning>> = {
   unavailable: { _tag: "Transient", maybeApplied: true },
   robot_unavailable: { _tag: "Transient", maybeApplied: true },
 };
-
-/**
- * Without the vendor's word it may be a proxy that speaks, or half of an answer. That a thing is not there, or a request is wrong, is
- * never taken from such: a page that says 404 must not make a server count as gone.
- */
-function byStatus(status: number): Meaning {
-  if (status === 401) return { _tag: "Auth", kind: "unauthenticated" };
-  if (status === 403) return { _tag: "Auth", kind: "forbidden" };
-  if (status === 429) return { _tag: "Throttled" };
-  return { _tag: "Transient", maybeApplied: true };
-}
 
 interface Refusal {
   readonly code: string;
@@ -88,7 +76,7 @@ const isNotSoldThere = ({ code, message }: Refusal): boolean =>
 
 /** A code that is new to us comes from the vendor all the same: below 500 it has refused, and repeating would not help. */
 function meaningOf(refusal: Refusal | null, status: number): Meaning {
-  if (refusal === null) return byStatus(status);
+  if (refusal === null) return meaningOfStatus(status);
   if (isNotSoldThere(refusal)) return { _tag: "Capacity" };
   return meanings[refusal.code] ?? (status < 500 ? { _tag: "Invalid" } : { _tag: "Transient", maybeApplied: true });
 }

@@ -3,13 +3,13 @@
  * no drain; a target that is removed gets no new connections, and the drain is the time that we wait then.
  */
 import { toMillis } from "effect/Duration";
-import { asEffect } from "../contract/failure.ts";
+import { asEffect, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { labelFault } from "../contract/labels.ts";
 import type { CloudError, InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ActionWaiter } from "./actions.ts";
 import type { HetznerApi } from "./api.ts";
-import { failedAs, fault } from "./failure.ts";
+import { fault } from "./failure.ts";
 import { serverId } from "./server.ts";
 import type { Action, Balancer } from "./shapes.ts";
 

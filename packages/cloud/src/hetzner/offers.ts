@@ -1,9 +1,9 @@
 /** What preflight says of locations, server types and images: each by itself, with what is sold in its place. */
+import { failedAs } from "../contract/failure.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
 import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { pricesOf, type Catalogue, type Image, type Location, type ServerType } from "./catalogue.ts";
-import { failedAs } from "./failure.ts";
 
 export interface Shop {
   readonly catalogue: Pick<Catalogue, "images" | "image">;

@@ -1,9 +1,9 @@
 /** Could every server that a cluster may ask for be made with this token: asked without making one. */
+import { failedAs } from "../contract/failure.ts";
 import { passed, refused, type JudgedMachine, type PreflightRequest } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { HetznerApi } from "./api.ts";
 import { makeCatalogue } from "./catalogue.ts";
-import { failedAs } from "./failure.ts";
 import { offerChecks } from "./offers.ts";
 import { projectChecks } from "./project-checks.ts";
 

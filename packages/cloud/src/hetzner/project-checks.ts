@@ -1,8 +1,8 @@
 /** What preflight says of the things that a project must have already: networks, firewalls, placement group, SSH keys. */
+import { failedAs } from "../contract/failure.ts";
 import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, Firewall, Location } from "./catalogue.ts";
-import { failedAs } from "./failure.ts";
 
 export interface Project {
   readonly catalogue: Catalogue;
