@@ -32,7 +32,7 @@ import { serviceCommands } from "./delivery/discovery/commands.ts";
 import { routeCommands, routeGroups } from "./delivery/ingress/commands.ts";
 import { settingCommands } from "./cluster/settings/commands.ts";
 import type { CommandSpec, Group } from "./base/terminal/command.ts";
-import { tableAndJson } from "./base/terminal/flags.ts";
+import { file, tableAndJson } from "./base/terminal/flags.ts";
 import { addCommandAliases, addGroupAliases } from "./base/terminal/old-spellings.ts";
 import { rotateSecretCommand } from "./identity/rotation/commands.ts";
 import { tenancyCommands } from "./workloads/tenancy/commands.ts";
@@ -117,15 +117,7 @@ const otherCommands: readonly CommandSpec[] = [
       { line: "aether version --check aether.tar.gz", about: "does this bundle fit the cluster?" },
     ],
     args: [],
-    flags: [
-      {
-        name: "check",
-        kind: "text",
-        placeholder: "FILE",
-        about: "a bundle; exit code 4 when it does not fit the cluster",
-        completion: "file",
-      },
-    ],
+    flags: [file("check", "FILE", "a bundle; exit code 4 when it does not fit the cluster")],
     outputs: tableAndJson,
     load: () => import("./version.ts"),
   },

@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../terminal/command.ts";
-import { accessFile, tableAndJson } from "../terminal/flags.ts";
+import { accessFile, tableAndJson, text } from "../terminal/flags.ts";
 
 export const contextCommands: readonly CommandSpec[] = [
   {
@@ -29,12 +29,7 @@ export const contextCommands: readonly CommandSpec[] = [
     ],
     args: [{ name: "file", about: "the access file; - for standard input", completion: "file" }],
     flags: [
-      {
-        name: "name",
-        kind: "text",
-        placeholder: "NAME",
-        about: "of the context (default CLUSTER, or PERSON@CLUSTER if that is taken)",
-      },
+      text("name", "NAME", "of the context (default CLUSTER, or PERSON@CLUSTER if that is taken)"),
       { name: "replace", kind: "switch", about: "overwrite the context of that name, and its key" },
     ],
     outputs: tableAndJson,

@@ -1,7 +1,18 @@
 /** Flags, arguments and formats that commands of several groups share. */
 import type { Flag } from "./command.ts";
 
-export const timeout = (about: string): Flag => ({ name: "timeout", kind: "duration", placeholder: "TIME", about });
+export const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
+export const texts = (name: string, placeholder: string, about: string): Flag => ({
+  ...text(name, placeholder, about),
+  many: true,
+});
+export const file = (name: string, placeholder: string, about: string): Flag => ({
+  ...text(name, placeholder, about),
+  completion: "file",
+});
+export const duration = (name: string, about: string): Flag => ({ name, kind: "duration", placeholder: "TIME", about });
+
+export const timeout = (about: string): Flag => duration("timeout", about);
 export const detach: Flag = { name: "detach", kind: "switch", about: "return as soon as it is decided; do not follow it" };
 export const yes: Flag = { name: "yes", kind: "switch", about: "do not ask" };
 export const reason: Flag = { name: "reason", kind: "text", placeholder: "TEXT", about: "why, for the record" };
@@ -15,20 +26,12 @@ export const from: Flag = {
 export const nodeArgument = { name: "node", about: "the node's name, n2", completion: "node" } as const;
 export const tableAndJson = ["table", "json"] as const;
 export const allOutputs = ["table", "wide", "json"] as const;
-export const accessFile: Flag = {
-  name: "file",
-  kind: "text",
-  placeholder: "FILE",
-  about: "where to write it (default NAME-CLUSTER.pem); - for standard output",
-  completion: "file",
-};
-export const ignoreCheck: Flag = {
-  name: "ignore-check",
-  kind: "text",
-  placeholder: "NAME",
-  many: true,
-  about: "continue although this check of `aether cloud check` fails; all: ignore every check",
-};
+export const accessFile: Flag = file("file", "FILE", "where to write it (default NAME-CLUSTER.pem); - for standard output");
+export const ignoreCheck: Flag = texts(
+  "ignore-check",
+  "NAME",
+  "continue although this check of `aether cloud check` fails; all: ignore every check",
+);
 export const profileFlags: readonly Flag[] = [
   { name: "class", kind: "text", placeholder: "CLASS", about: "the kind of machine, such as gpu" },
   { name: "pool", kind: "text", placeholder: "POOL", about: "the group of nodes, such as batch" },

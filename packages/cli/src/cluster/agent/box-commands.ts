@@ -1,14 +1,8 @@
 /** The commands that are typed on an agent's own box. They need no context. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { file, tableAndJson, timeout } from "../../base/terminal/flags.ts";
 
-const dataDir: Flag = {
-  name: "data-dir",
-  kind: "text",
-  placeholder: "DIR",
-  about: "the agent's data folder",
-  completion: "file",
-};
+const dataDir: Flag = file("data-dir", "DIR", "the agent's data folder");
 const name: Flag = { name: "name", kind: "text", placeholder: "NAME", about: "which agent, if this box has several" };
 
 export const boxCommands: readonly CommandSpec[] = [

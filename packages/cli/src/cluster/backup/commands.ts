@@ -1,18 +1,12 @@
 /** `aether backup …`, as data. */
 import type { Argument, CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { timeout, texts } from "../../base/terminal/flags.ts";
 
 const tableAndJson = ["table", "json"] as const;
 const commit = (about: string): Argument => ({ name: "commit", about, optional: true, completion: "commit" });
 const newest = "a commit of `aether backup list`; by default the newest";
-const only: Flag = {
-  name: "only",
-  kind: "text",
-  placeholder: "THINGS",
-  about: "only these: setting/cpu_warning, setting/app/*, node; may be given again",
-  many: true,
-};
+const only: Flag = texts("only", "THINGS", "only these: setting/cpu_warning, setting/app/*, node; may be given again");
 const yes: Flag = { name: "yes", short: "y", kind: "switch", about: "do not ask" };
-const timeout = (about: string): Flag => ({ name: "timeout", kind: "duration", placeholder: "TIME", about });
 
 const looks: readonly CommandSpec[] = [
   {

@@ -1,4 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
+import { file } from "../../base/terminal/flags.ts";
 
 export const cloudCommands: readonly CommandSpec[] = [
   {
@@ -38,13 +39,7 @@ export const cloudCommands: readonly CommandSpec[] = [
       },
     ],
     flags: [
-      {
-        name: "config",
-        kind: "text",
-        placeholder: "FILE",
-        about: "selects the account and region; by default those of all clusters known here",
-        completion: "file",
-      },
+      file("config", "FILE", "selects the account and region; by default those of all clusters known here"),
       { name: "delete", kind: "switch", about: "delete what is found" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
     ],

@@ -1,7 +1,7 @@
 /** `aether cluster …`, as data. */
 import { providers } from "@aether/core/internal/kernel/grammar";
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, ignoreCheck, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, file, ignoreCheck, tableAndJson, text, texts, timeout } from "../../base/terminal/flags.ts";
 
 export const clusterCommands: readonly CommandSpec[] = [
   {
@@ -16,19 +16,8 @@ export const clusterCommands: readonly CommandSpec[] = [
     args: [{ name: "file", about: "the file to write (cluster.toml)", optional: true, completion: "file" }],
     flags: [
       { name: "provider", kind: "text", placeholder: "NAME", about: "where the cluster runs (local)", completion: providers },
-      {
-        name: "host",
-        kind: "text",
-        placeholder: "HOST",
-        many: true,
-        about: "[USER@]ADDRESS of a machine of your own; repeat for each",
-      },
-      {
-        name: "name",
-        kind: "text",
-        placeholder: "NAME",
-        about: "the cluster's name; by default the file's name, or dev or production",
-      },
+      texts("host", "HOST", "[USER@]ADDRESS of a machine of your own; repeat for each"),
+      text("name", "NAME", "the cluster's name; by default the file's name, or dev or production"),
     ],
     outputs: tableAndJson,
     load: () => import("../bootstrap/init.ts"),
@@ -60,20 +49,8 @@ export const clusterCommands: readonly CommandSpec[] = [
       },
     ],
     flags: [
-      {
-        name: "config",
-        kind: "text",
-        placeholder: "FILE",
-        about: "the cluster's file (cluster.toml here; one for this computer is written when there is none)",
-        completion: "file",
-      },
-      {
-        name: "from-backup",
-        kind: "text",
-        placeholder: "REPO[@COMMIT]",
-        about: "begin with this backup's state: a path or https URL; by default its newest commit",
-        completion: "file",
-      },
+      file("config", "FILE", "the cluster's file (cluster.toml here; one for this computer is written when there is none)"),
+      file("from-backup", "REPO[@COMMIT]", "begin with this backup's state: a path or https URL; by default its newest commit"),
       { name: "dry-run", kind: "switch", about: "show what would be created and billed; create nothing" },
       {
         name: "rollback",
@@ -160,13 +137,7 @@ export const clusterCommands: readonly CommandSpec[] = [
         about: "how many members: 1 to 7, preferably odd",
       },
       { name: "agents", kind: "integer", placeholder: "N", about: "how many agents; 0 removes them" },
-      {
-        name: "host",
-        kind: "text",
-        placeholder: "HOST",
-        many: true,
-        about: "on hosts: use this one next; a name in [[hosts]], or [USER@]ADDRESS",
-      },
+      texts("host", "HOST", "on hosts: use this one next; a name in [[hosts]], or [USER@]ADDRESS"),
       ignoreCheck,
       timeout("longest wait for one node (2m; 10m in a cloud or on hosts)"),
     ],
@@ -216,20 +187,8 @@ export const clusterCommands: readonly CommandSpec[] = [
         required: true,
         completion: "node",
       },
-      {
-        name: "data-dir",
-        kind: "text",
-        placeholder: "PATH",
-        about: "its data folder, if it has moved",
-        completion: "file",
-      },
-      {
-        name: "lost",
-        kind: "text",
-        placeholder: "NODE",
-        about: "declare an unreachable member permanently lost; repeat for each",
-        many: true,
-      },
+      file("data-dir", "PATH", "its data folder, if it has moved"),
+      texts("lost", "NODE", "declare an unreachable member permanently lost; repeat for each"),
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       timeout("how long to wait for the member (60s)"),
     ],
@@ -254,26 +213,14 @@ export const clusterCommands: readonly CommandSpec[] = [
     flags: [
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       { name: "dry-run", kind: "switch", about: "print what would be deleted; delete nothing" },
-      {
-        name: "config",
-        kind: "text",
-        placeholder: "FILE",
-        about: "the cluster's file, in place of its journal",
-        completion: "file",
-      },
+      file("config", "FILE", "the cluster's file, in place of its journal"),
       {
         name: "at-most",
         kind: "integer",
         placeholder: "N",
         about: "how many instances to expect (the number of nodes)",
       },
-      {
-        name: "lost",
-        kind: "text",
-        placeholder: "HOST",
-        many: true,
-        about: "on hosts: go on although this one cannot be reached; repeat for each",
-      },
+      texts("lost", "HOST", "on hosts: go on although this one cannot be reached; repeat for each"),
     ],
     outputs: tableAndJson,
     load: () => import("./destroy.ts"),

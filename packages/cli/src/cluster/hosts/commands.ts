@@ -1,6 +1,6 @@
 /** The commands for clusters on one's own machines, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, ignoreCheck, nodeArgument, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, file, ignoreCheck, nodeArgument, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
 const hostArgument = { name: "host", about: "its name in [[hosts]], or its address if it has none" };
 
@@ -18,12 +18,7 @@ export const hostCommands: readonly CommandSpec[] = [
     ],
     args: [nodeArgument],
     flags: [
-      {
-        name: "host",
-        kind: "text",
-        placeholder: "HOST",
-        about: "a name in [[hosts]], or [USER@]ADDRESS; the node's own host to install it anew",
-      },
+      text("host", "HOST", "a name in [[hosts]], or [USER@]ADDRESS; the node's own host to install it anew"),
       ignoreCheck,
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       timeout("longest wait for the new node (10m)"),
@@ -53,19 +48,8 @@ export const hostCommands: readonly CommandSpec[] = [
     ],
     args: [hostArgument],
     flags: [
-      {
-        name: "config",
-        kind: "text",
-        placeholder: "FILE",
-        about: "the cluster's file (cluster.toml here, else the context's cluster)",
-        completion: "file",
-      },
-      {
-        name: "bundle",
-        kind: "text",
-        placeholder: "PATH",
-        about: "where the machine finds the bundle if there is no bundle_url (aether.tar.gz)",
-      },
+      file("config", "FILE", "the cluster's file (cluster.toml here, else the context's cluster)"),
+      text("bundle", "PATH", "where the machine finds the bundle if there is no bundle_url (aether.tar.gz)"),
     ],
     outputs: tableAndJson,
     load: () => import("./command.ts"),

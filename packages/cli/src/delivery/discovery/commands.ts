@@ -1,8 +1,7 @@
 /** `aether service …`, as data. */
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const feed = { name: "name", about: "the feed" };
 const following = [detach, timeout("how long to wait for the leader (default 2m)")];
 

@@ -1,6 +1,6 @@
 /** `aether ingress …`, as data. */
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, detach, duration, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
 export const routeGroups: readonly Group[] = [
   { path: ["ingress"], summary: "Entrance nodes, routes and certificates: how traffic reaches services" },
@@ -8,9 +8,7 @@ export const routeGroups: readonly Group[] = [
   { path: ["ingress", "tls"], summary: "The certificates that entrances show" },
 ];
 
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const integer = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "integer", placeholder, about });
-const time = (name: string, about: string): Flag => ({ name, kind: "duration", placeholder: "TIME", about });
 
 export const routeCommands: readonly CommandSpec[] = [
   {
@@ -64,12 +62,12 @@ export const routeCommands: readonly CommandSpec[] = [
         completion: ["on", "off"],
       },
       text("max-header-size", "SIZE", "of a request or an answer (default 32KiB)"),
-      time("header-timeout", "for a request's header to arrive (default 30s)"),
-      time("connect-timeout", "for an instance to take a connection (default 2s)"),
-      time("queue-timeout", "in a queue (default 30s)"),
-      time("idle-timeout", "of silence in a request or its answer (default 5m)"),
-      time("websocket-timeout", "of silence in a websocket or TCP connection (default 1h)"),
-      time("keep-alive-timeout", "between two requests of a connection (default 65s)"),
+      duration("header-timeout", "for a request's header to arrive (default 30s)"),
+      duration("connect-timeout", "for an instance to take a connection (default 2s)"),
+      duration("queue-timeout", "in a queue (default 30s)"),
+      duration("idle-timeout", "of silence in a request or its answer (default 5m)"),
+      duration("websocket-timeout", "of silence in a websocket or TCP connection (default 1h)"),
+      duration("keep-alive-timeout", "between two requests of a connection (default 65s)"),
       detach,
       timeout("how long to wait until they serve (default 1m)"),
     ],

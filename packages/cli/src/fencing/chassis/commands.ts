@@ -1,8 +1,7 @@
 /** `aether chassis …`, as data. */
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const name = { name: "name", about: "the chassis, as the nodes' label chassis names it" };
 const following = [detach, timeout("how long to wait for the leader's check (default 10m)")];
 const vlan = {

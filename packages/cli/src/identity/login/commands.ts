@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { tableAndJson, texts, timeout, yes } from "../../base/terminal/flags.ts";
 
 export const loginCommands: readonly CommandSpec[] = [
   {
@@ -57,23 +57,11 @@ export const loginCommands: readonly CommandSpec[] = [
       { name: "issuer", kind: "text", placeholder: "URL", required: true, about: "exactly as the provider states it" },
       { name: "client-id", kind: "text", placeholder: "ID", required: true, about: "the client at the provider" },
       { name: "client-secret", kind: "text", placeholder: "REFERENCE", about: "if it needs one: '${secrets:aether-login/NAME}'" },
-      {
-        name: "grant",
-        kind: "text",
-        placeholder: "ROLE=GROUP",
-        many: true,
-        about: "or ROLE@TENANT=GROUP; the first that fits a person counts",
-      },
+      texts("grant", "ROLE=GROUP", "or ROLE@TENANT=GROUP; the first that fits a person counts"),
       { name: "ca", kind: "text", placeholder: "FILE", about: "the provider's own CA, PEM", completion: "file" },
       { name: "name-claim", kind: "text", placeholder: "CLAIM", about: "default email, which must be verified" },
       { name: "groups-claim", kind: "text", placeholder: "CLAIM", about: "default groups; or a path, realm_access.roles" },
-      {
-        name: "scope",
-        kind: "text",
-        placeholder: "SCOPE",
-        many: true,
-        about: "besides openid (default email, profile, and groups if listed)",
-      },
+      texts("scope", "SCOPE", "besides openid (default email, profile, and groups if listed)"),
       { name: "lifetime", kind: "duration", placeholder: "TIME", about: "of a login, 5s to 12h (default 12h)" },
       { name: "force", kind: "switch", about: "save it although a check fails" },
     ],

@@ -1,6 +1,6 @@
 /** `aether cluster rotate-secret`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { detach, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { detach, file, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
 
 export const rotateSecretCommand: CommandSpec = {
   path: ["cluster", "rotate-secret"],
@@ -18,19 +18,8 @@ export const rotateSecretCommand: CommandSpec = {
   ],
   args: [],
   flags: [
-    {
-      name: "secret-file",
-      kind: "text",
-      placeholder: "FILE",
-      about: "the new secret, or - for standard input; by default one is generated",
-      completion: "file",
-    },
-    {
-      name: "overlap",
-      kind: "text",
-      placeholder: "TIME",
-      about: "the longest wait for people and absent agents, up to 30d (24h)",
-    },
+    file("secret-file", "FILE", "the new secret, or - for standard input; by default one is generated"),
+    text("overlap", "TIME", "the longest wait for people and absent agents, up to 30d (24h)"),
     { name: "status", kind: "switch", about: "show the newest rotation; change nothing" },
     { name: "resume", kind: "switch", about: "follow the rotation that is running; start none" },
     {

@@ -1,8 +1,7 @@
 /** `aether reboot start` and `aether reboot …`, as data. */
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, detach, reason, tableAndJson, yes } from "../../base/terminal/flags.ts";
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, detach, duration, reason, tableAndJson, yes } from "../../base/terminal/flags.ts";
 
-const duration = (name: string, about: string): Flag => ({ name, kind: "duration", placeholder: "TIME", about });
 const id = { name: "id", about: "the reboot; default: the one that is under way, or the newest", optional: true } as const;
 
 export const rebootCommands: readonly CommandSpec[] = [

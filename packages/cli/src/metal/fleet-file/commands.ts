@@ -1,6 +1,6 @@
 /** `aether apply`, `aether fleet export`, and the lists of what they declare, as data. */
 import type { CommandSpec, Group } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
 const listed = [
   {
@@ -58,12 +58,7 @@ export const fleetFileCommands: readonly CommandSpec[] = [
         completion: "file",
       },
       { name: "dry-run", kind: "switch", about: "print the plan; change nothing" },
-      {
-        name: "revision",
-        kind: "text",
-        placeholder: "REVISION",
-        about: "apply only the plan that a dry run printed; do not ask",
-      },
+      text("revision", "REVISION", "apply only the plan that a dry run printed; do not ask"),
       { name: "prune", kind: "switch", about: "remove the objects, pools too, that the files do not have" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       { ...detach, about: "do not follow workloads and deployments" },

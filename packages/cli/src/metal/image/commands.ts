@@ -1,6 +1,6 @@
 /** `aether image …`, as data. */
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import { allOutputs, tableAndJson } from "../../base/terminal/flags.ts";
+import { allOutputs, file, tableAndJson } from "../../base/terminal/flags.ts";
 
 export const imageGroups: readonly Group[] = [
   { path: ["image"], summary: "What machines boot and are installed with" },
@@ -10,13 +10,7 @@ export const imageGroups: readonly Group[] = [
 export const bondModes = ["active-backup", "802.3ad", "balance-rr", "balance-xor", "balance-tlb", "balance-alb", "broadcast"];
 
 export const sourceFlags: readonly Flag[] = [
-  {
-    name: "sources",
-    kind: "text",
-    placeholder: "FILE",
-    about: "apt sources of Debian 12 (this computer's mirrors)",
-    completion: "file",
-  },
+  file("sources", "FILE", "apt sources of Debian 12 (this computer's mirrors)"),
   { name: "refresh", kind: "switch", about: "fetch Debian's package lists now, not weekly" },
 ];
 

@@ -1,7 +1,7 @@
 /** `aether health` and `aether alert …`, as data. */
 import { measureNames } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import { allOutputs, reason, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, duration, reason, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 export const alertGroups: readonly Group[] = [
@@ -12,8 +12,6 @@ export const alertGroups: readonly Group[] = [
   { path: ["alert", "threshold"], summary: "Warning and critical levels of CPU, memory and disk" },
 ];
 
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
-const time = (name: string, about: string): Flag => ({ name, kind: "duration", placeholder: "TIME", about });
 const severity = (name: string, about: string): Flag => ({ ...text(name, "LEVEL", about), completion: ["warning", "critical"] });
 
 export const scopeFlags: readonly Flag[] = [
@@ -189,10 +187,10 @@ export const alertCommands: readonly CommandSpec[] = [
       text("warning", "NUMBER", "the level of a warning"),
       text("critical", "NUMBER", "the level of a critical alert"),
       text("band", "NUMBER", "how far it must come back to be well again"),
-      time("over", "the time over which a change is taken"),
+      duration("over", "the time over which a change is taken"),
       severity("severity", "of an absence or a condition"),
-      time("for", "how long it must be so before it fires"),
-      time("clear", "how long it must be well before it is resolved"),
+      duration("for", "how long it must be so before it fires"),
+      duration("clear", "how long it must be well before it is resolved"),
       ...scopeFlags,
       text("subjects", "PATTERN", "only for these names; * stands for any text"),
       { name: "on", kind: "switch", about: "switch it on again" },
@@ -251,11 +249,11 @@ export const alertCommands: readonly CommandSpec[] = [
       { ...text("ca", "FILE", "the authority of the server's certificate, if the system does not know it"), completion: "file" },
       text("program", "NAME", "command: a file in the node's folder alert-commands"),
       { ...text("node", "NODE", "command: the agent that runs it (default: the leader)"), completion: "node" },
-      time("every", "heartbeat: how often (default 1m)"),
+      duration("every", "heartbeat: how often (default 1m)"),
       severity("severity", "the least that it is told (default warning)"),
       text("only", "ALERTS", "only these rules or RULE:SUBJECT patterns, with commas"),
-      time("group", "how long news waits for more (default 30s)"),
-      time("repeat", "between reminders (default 4h); 0 for none"),
+      duration("group", "how long news waits for more (default 30s)"),
+      duration("repeat", "between reminders (default 4h); 0 for none"),
     ],
     outputs: tableAndJson,
     load: receivers("set"),

@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { tableAndJson } from "../../base/terminal/flags.ts";
+import { file, tableAndJson } from "../../base/terminal/flags.ts";
 
 const plain = (verb: "show" | "check" | "remove", summary: string, line: string): CommandSpec => ({
   path: ["otlp", verb],
@@ -25,13 +25,7 @@ export const otlpCommands: readonly CommandSpec[] = [
     flags: [
       { name: "every", kind: "duration", placeholder: "TIME", about: "1s to 1h (default 1m)" },
       { name: "header", kind: "text", many: true, placeholder: "NAME=REFERENCE", about: "its value is a secret below alerts/" },
-      {
-        name: "ca",
-        kind: "text",
-        placeholder: "FILE",
-        about: "the authority of the collector's certificate",
-        completion: "file",
-      },
+      file("ca", "FILE", "the authority of the collector's certificate"),
     ],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./run.ts")).set }),

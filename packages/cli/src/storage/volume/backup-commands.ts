@@ -1,10 +1,9 @@
 /** The commands of snapshots and backups, as data. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { allOutputs, detach, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
 
 export const volumeArgument = { name: "volume", about: "an id of `aether volume list`", completion: "volume" } as const;
 const following = [detach, timeout("how long to follow the job (default 24h); it goes on afterwards")];
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const from: Flag = {
   ...text("from-volume", "VOLUME", "the backups of this volume instead"),
   aliases: ["from"],

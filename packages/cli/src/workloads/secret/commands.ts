@@ -1,8 +1,7 @@
 /** `aether secret …`, as data. */
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, tableAndJson } from "../../base/terminal/flags.ts";
+import type { CommandSpec } from "../../base/terminal/command.ts";
+import { allOutputs, tableAndJson, text } from "../../base/terminal/flags.ts";
 
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const name = { name: "name", about: "its path: db/password, or tenants/shop/db/password", completion: "secret" } as const;
 const store = { name: "name", about: "the store's name" };
 /** It takes all further words, so that the parser repeats none of a secret that was typed there. */

@@ -1,8 +1,7 @@
 /** `aether pool …` and `aether tenant …`, as data. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, tableAndJson, yes } from "../../base/terminal/flags.ts";
+import { allOutputs, tableAndJson, text, yes } from "../../base/terminal/flags.ts";
 
-const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const ifVersion: Flag = {
   name: "if-version",
   kind: "integer",
