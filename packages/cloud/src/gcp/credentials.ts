@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { make as redact, type Redacted } from "effect/Redacted";
 import { isSuccess } from "effect/Result";
 import * as Schema from "effect/Schema";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { fault } from "./failure.ts";
 
 export type Env = Readonly<Record<string, string | undefined>>;
@@ -119,7 +120,7 @@ const decodeExternal = Schema.decodeUnknownResult(ExternalAccount);
 
 /** `path` is only for messages. Exported for tests. */
 export function parseCredentials(path: string, text: string): GcpCredentials {
-  const json = asJson(text);
+  const json = parseJson(text);
   const any = decodeAny(json);
   if (!isSuccess(any)) throw wrong(`${path} is no credentials file: no JSON with a type`);
   switch (any.success.type) {
@@ -193,13 +194,4 @@ function parseExternal(path: string, json: unknown): GcpCredentials {
     throw fault({ _tag: "Unsupported", capability: "compute", op, message });
   }
   return { type: "external_account", audience, subjectTokenType, tokenUrl, subject, impersonate, quotaProject };
-}
-
-/** Undefined for what is no JSON. */
-export function asJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -2,6 +2,7 @@
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { isSuccess } from "effect/Result";
 import * as Schema from "effect/Schema";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { makeApiClient, type ApiCall, type ApiClient, type ApiClientParts } from "../http/api-client.ts";
 import { isLoopback, isMetadataHost } from "../http/endpoints.ts";
 import type { Fetched } from "../http/expiring.ts";
@@ -10,7 +11,7 @@ import { signJws } from "../http/jws.ts";
 import type { RetryPolicy } from "../http/retry.ts";
 import type { Signer } from "../http/signer.ts";
 import type { HttpRequest } from "../http/transport.ts";
-import { asJson, type GcpCredentials, type ReadFile, type SubjectSource } from "./credentials.ts";
+import { type GcpCredentials, type ReadFile, type SubjectSource } from "./credentials.ts";
 import { classifyGoogle } from "./errors.ts";
 import { fault } from "./failure.ts";
 
@@ -73,7 +74,7 @@ export function tokenFetcher(
       return async (signal) => {
         const before = parts.clock.now();
         const text = await metadataText(parts, "instance/service-accounts/default/token", signal);
-        const token = decodeToken(asJson(text));
+        const token = decodeToken(parseJson(text));
         if (isSuccess(token)) return fetchedOf(token.success, before);
         const message = "the metadata service's answer does not have the expected shape";
         throw fault({ _tag: "Protocol", op: "ask the metadata service for a token", message });
@@ -261,7 +262,7 @@ async function subjectToken(parts: TokenParts, source: SubjectSource, signal: Ab
 
 function fieldIn(text: string, field: string | null, wrong: (message: string) => Error): Redacted {
   if (field === null) return redact(text.trim());
-  const json = asJson(text);
+  const json = parseJson(text);
   const value = typeof json === "object" && json !== null ? (json as Record<string, unknown>)[field] : undefined;
   if (typeof value !== "string" || value === "") throw wrong(`there is no field ${field} in it`);
   return redact(value);

@@ -11,7 +11,7 @@ import { domainsFault, isFresh, sameDomains, type CertificateIssuer, type Signed
 import { carries, labelFault } from "../contract/labels.ts";
 import type { Certificates, Labels, ManagedCertificate } from "../contract/provider.ts";
 import { call } from "./call.ts";
-import { errnoOf, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
+import { ifMissing, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
 import { exclusively } from "./exclusive.ts";
 import { fault } from "./failure.ts";
 import { BadRecord } from "./registry.ts";
@@ -188,10 +188,7 @@ async function readRecord(dir: string, name: string): Promise<CertificateRecord 
 }
 
 async function readRecords(dir: string): Promise<readonly CertificateRecord[]> {
-  const names = await readdir(dir).catch((error: unknown) => {
-    if (errnoOf(error) === "ENOENT") return [];
-    throw error;
-  });
+  const names = await readdir(dir).catch(ifMissing([]));
   const files = names.filter((name) => name.endsWith(".json") && !name.startsWith(".")).toSorted();
   if (files.length > recordsMax) throw new BadRecord(`${dir} holds ${files.length} records, at most ${recordsMax} are expected`);
   const all: CertificateRecord[] = [];

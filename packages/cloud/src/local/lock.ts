@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { readdir, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { errnoOf, makeFolder } from "./durable-file.ts";
+import { errnoOf, ifMissing, makeFolder } from "./durable-file.ts";
 import { isAlive, ownProcess } from "./process-table.ts";
 
 export interface Lock {
@@ -38,11 +38,7 @@ export async function takeLock(path: string, purpose: string, waitMs: number): P
 export const isLock = (taken: Lock | Holder): taken is Lock => "release" in taken;
 
 /** Who holds the lock now, without taking it. */
-export const holderOf = (path: string): Promise<Holder | null> =>
-  otherHolder(path, "").catch((error: unknown) => {
-    if (errnoOf(error) === "ENOENT") return null;
-    throw error;
-  });
+export const holderOf = (path: string): Promise<Holder | null> => otherHolder(path, "").catch(ifMissing(null));
 
 async function announce(path: string, name: string): Promise<void> {
   for (let tries = 0; ; tries++) {

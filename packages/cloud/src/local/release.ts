@@ -1,7 +1,7 @@
 /** Lets go of an instance without destroying what it has: for a cluster that goes on as another one. */
 import { rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { errnoOf, syncFolder } from "./durable-file.ts";
+import { ifMissing, syncFolder } from "./durable-file.ts";
 import type { LocalFolders } from "./instance.ts";
 import { isLock, takeLock } from "./lock.ts";
 import { isAlive } from "./process-table.ts";
@@ -42,12 +42,4 @@ async function keep(nodesDir: string, name: string, keepAs: string | null): Prom
   return (await isThere(to)) ? to : null;
 }
 
-async function isThere(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if (errnoOf(error) === "ENOENT") return false;
-    throw error;
-  }
-}
+const isThere = async (path: string): Promise<boolean> => (await stat(path).catch(ifMissing(null))) !== null;

@@ -2,6 +2,7 @@
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { chmod, readdir, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { AgentFault, type AgentDisk } from "./host.ts";
 import { makeKey } from "./link/keys.ts";
@@ -105,10 +106,7 @@ export class AgentFolder {
   }
 
   #text(file: string): Promise<string | null> {
-    return readFile(join(this.path, file), "utf8").catch((error: unknown) => {
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-      throw error;
-    });
+    return readFile(join(this.path, file), "utf8").catch(ifMissing(null));
   }
 
   #damaged(file: string, why: string): AgentFault {

@@ -7,7 +7,6 @@ import { makeStream, type Stream } from "../world/stream.ts";
 
 /** Faults that the runner itself can bring about; disasters come on top, each under its own name. */
 export const plainKinds = ["kill", "power", "pause", "partition", "delay", "cut", "half-close"] as const;
-export type PlainKind = (typeof plainKinds)[number];
 
 /** A node by its place in the list, or whoever leads at that moment. */
 export type Who = number | "leader";

@@ -4,7 +4,7 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { cpus, release } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { table } from "../page.ts";
 import { sumOf } from "../counts.ts";
 
@@ -15,15 +15,10 @@ export interface BrokenRun {
   readonly message: string;
 }
 
-export interface SoakRecord {
-  /** Names the run: it is written more than once while it goes on. */
-  readonly run: string;
-  /** Commit id of what was simulated; "+" when files had been changed since. */
-  readonly commit: string;
-  readonly machine: string;
-  /** The seeds were run with mixed versions. */
+/** What all seeds of a soak run with. */
+export interface SoakProfiles {
+  /** Mixed versions. */
   readonly mixed?: boolean;
-  /** All seeds were run with agents. */
   readonly agents?: boolean;
   readonly workloads?: boolean;
   readonly fences?: boolean;
@@ -33,6 +28,14 @@ export interface SoakRecord {
   readonly outages?: boolean;
   readonly everything?: boolean;
   readonly short?: boolean;
+}
+
+export interface SoakRecord extends SoakProfiles {
+  /** Names the run: it is written more than once while it goes on. */
+  readonly run: string;
+  /** Commit id of what was simulated; "+" when files had been changed since. */
+  readonly commit: string;
+  readonly machine: string;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;
@@ -48,10 +51,7 @@ export interface SoakRecord {
 }
 
 export async function readRecords(path = soakRecords): Promise<readonly SoakRecord[]> {
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return "[]";
-    throw error;
-  });
+  const text = await readFile(path, "utf8").catch(ifMissing("[]"));
   // Up to 0.2.0 runs were recorded as "lives".
   return JSON.parse(text.replaceAll('"lives":', '"runs":')) as SoakRecord[];
 }

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { RunReport } from "../run-report.ts";
 import type { RunOptions } from "../plan/plan.ts";
-import { type BrokenRun, type SoakRecord } from "./record.ts";
+import { type BrokenRun, type SoakProfiles, type SoakRecord } from "./record.ts";
 import { sumOf } from "../counts.ts";
 
-export interface SoakOptions {
+export interface SoakOptions extends SoakProfiles {
   readonly from: number;
   /** Runs at a time. */
   readonly cores: number;
@@ -14,18 +14,6 @@ export interface SoakOptions {
   readonly minutes: number;
   /** Goes on after a broken run. */
   readonly keepGoing: boolean;
-  /** Runs with mixed versions. */
-  readonly mixed?: boolean;
-  /** Only runs with agents. */
-  readonly agents?: boolean;
-  readonly workloads?: boolean;
-  readonly fences?: boolean;
-  readonly deployments?: boolean;
-  readonly alerts?: boolean;
-  readonly machines?: boolean;
-  readonly outages?: boolean;
-  readonly everything?: boolean;
-  readonly short?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 

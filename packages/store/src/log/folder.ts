@@ -2,7 +2,7 @@
 import { mkdir, readdir, readFile, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { writeAtomically, syncFolder } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, syncFolder, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { type FolderIdentity, formatVersion } from "./keys.ts";
 
@@ -69,9 +69,7 @@ export function isEnvironment(error: unknown): boolean {
 }
 
 /** For a catch: undefined when the file is not there, everything else goes on as an error. */
-export function orMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
-}
+export const orMissing = ifMissing(undefined);
 
 const retiredMax = 10_000;
 /** The identity goes last: until it has gone the folder still counts as this member's, and retiring can be repeated. */

@@ -1,3 +1,5 @@
+import { isRecord } from "../../kernel/json.ts";
+
 /**
  * What an agent and a member say to each other: one table for each direction gives type and parser. They are plain checks and no Schema,
  * because every heartbeat passes here and an agent does not load Effect.
@@ -15,8 +17,6 @@ const text = (value: unknown) => typeof value === "string";
 const flag = (value: unknown) => typeof value === "boolean";
 const count = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const texts = (value: unknown): value is readonly string[] => Array.isArray(value) && value.every(text);
-const table = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 const optional =
   <T>(check: Check<T>) =>
   (value: unknown): value is T | undefined =>
@@ -24,7 +24,7 @@ const optional =
 
 function struct<F extends Fields>(fields: F): Check<Checked<F>> {
   const checks = Object.entries(fields);
-  return (value): value is Checked<F> => table(value) && checks.every(([name, check]) => check(value[name]));
+  return (value): value is Checked<F> => isRecord(value) && checks.every(([name, check]) => check(value[name]));
 }
 
 const epoch = struct({ generation: count, index: count });
@@ -36,15 +36,15 @@ const ofAgent = {
   join: { secret: text, name: text, request: text },
   hello: { level: count, version: text, boot: text, timeScale: anything },
   beat: { n: count, telemetry: anything, fault: optional(text) },
-  receipts: { stamp: struct({ epoch, boot: text, sequence: count }), states: table },
+  receipts: { stamp: struct({ epoch, boot: text, sequence: count }), states: isRecord },
   answer: { id: count, body: anything, fault: optional(text) },
   leave: {},
 };
 
 const ofMember = {
   joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text },
-  view: { epoch, level: count, whole: flag, things: table, removed: texts, refused: table },
-  broadcast: { whole: flag, things: table, removed: texts },
+  view: { epoch, level: count, whole: flag, things: isRecord, removed: texts, refused: isRecord },
+  broadcast: { whole: flag, things: isRecord, removed: texts },
   confirmed: {
     n: count,
     lease: flag,
@@ -88,7 +88,7 @@ function parserOf<T extends Readonly<Record<string, Fields>>>(kinds: T): (frame:
     } catch {
       return "malformed";
     }
-    if (!table(value) || !text(value["t"])) return "malformed";
+    if (!isRecord(value) || !text(value["t"])) return "malformed";
     const check = checks.get(value["t"]);
     if (check === undefined) return "unknown";
     return check(value) ? (value as FrameIn<T>) : "malformed";

@@ -1,6 +1,6 @@
 /** What a restore would change: made of a backup's things and the world as it is, shown to a person, and then written as events. */
 import type { DomainEvent } from "../../kernel/event.ts";
-import { jsonEqual } from "../../kernel/json.ts";
+import { isRecord, jsonEqual } from "../../kernel/json.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { byText, sortSteps } from "../../kernel/sort-steps.ts";
@@ -126,13 +126,10 @@ function planThing(
 
 /** Field by field where both sides are objects, else the whole value. */
 export function changesOf(from: unknown, to: unknown, at: string): FieldChange[] {
-  if (!isFields(from) || !isFields(to)) return same(from, to) ? [] : [{ field: at, from, to }];
+  if (!isRecord(from) || !isRecord(to)) return same(from, to) ? [] : [{ field: at, from, to }];
   const names = [...new Set([...Object.keys(from), ...Object.keys(to)])].toSorted((a, b) => (a < b ? -1 : 1));
   return names.flatMap((name) => changesOf(from[name], to[name], at === "" ? name : `${at}.${name}`));
 }
-
-const isFields = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 
 const same = (a: unknown, b: unknown): boolean => (a === undefined || b === undefined ? a === b : jsonEqual(a, b));
 

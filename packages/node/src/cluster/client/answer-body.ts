@@ -60,12 +60,3 @@ function joined(text: string, more: string): string {
   if (text.length + more.length <= textCharsMax) return text + more;
   throw new BrokenAnswer(`the answer is longer than the ${textCharsMax / 1024 ** 2} MiB that this client reads at once`);
 }
-
-/** Undefined when it is no JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}

@@ -1,7 +1,8 @@
 /** Reads an NDJSON feed across broken connections and members: each line once, ascending by its `index`. */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
-import { bodyOf, BrokenAnswer, linesOf, parseJson } from "./answer-body.ts";
+import { parseJson } from "@aether/core/internal/kernel/json";
+import { bodyOf, BrokenAnswer, linesOf } from "./answer-body.ts";
 
 type Line = Readonly<Record<string, unknown>> & { readonly index: number };
 

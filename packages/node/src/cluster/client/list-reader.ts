@@ -1,5 +1,6 @@
 /** Reads a list of the API piece by piece: a first line that opens the array, one item a line, and a last line that closes it. */
-import { BrokenAnswer, linesOf, parseJson } from "./answer-body.ts";
+import { parseJson } from "@aether/core/internal/kernel/json";
+import { BrokenAnswer, linesOf } from "./answer-body.ts";
 
 export interface ListBatch<T> {
   /** The log index that the list shows. */

@@ -2,6 +2,7 @@
 import type { TLSSocket } from "node:tls";
 import undici from "undici";
 import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { quote } from "./quote.ts";
 
 export interface Endpoint {
@@ -75,7 +76,7 @@ export class Connection {
         signal: signal === undefined ? deadline : AbortSignal.any([signal, deadline]),
       });
       const text = await answer.body.text();
-      return { status: answer.statusCode, header: (name) => [answer.headers[name]].flat()[0], body: parsed(text) };
+      return { status: answer.statusCode, header: (name) => [answer.headers[name]].flat()[0], body: parseJson(text) };
     } catch (error) {
       signal?.throwIfAborted();
       const { code = "", message } = error as NodeJS.ErrnoException;
@@ -116,12 +117,4 @@ function certificateFault(socket: TLSSocket, pinned: string | undefined, ca: str
   if (pinned !== undefined && pinned !== shown) return `its certificate is not the pinned one; ${remedy}`;
   if (socket.authorized || (pinned !== undefined && ca === undefined)) return null;
   return `its certificate is not trusted (${String(socket.authorizationError)}); ${remedy}`;
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 /** The firmware's boot entries, through efivarfs: UEFI specification 2.10, sections 3.1 and 10.3.5. */
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { guidBytes, guidText, type Partition } from "../hardware/gpt.ts";
 
 export interface BootEntry {
@@ -65,10 +66,7 @@ export class BootVariables {
   }
 
   async #read(name: string): Promise<Buffer> {
-    const stored = await readFile(join(this.#folder, `${name}-${vendor}`)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === "ENOENT") return attributes;
-      throw error;
-    });
+    const stored = await readFile(join(this.#folder, `${name}-${vendor}`)).catch(ifMissing(attributes));
     return stored.subarray(attributes.length);
   }
 

@@ -1,5 +1,6 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
 import { getSystemErrorMap } from "node:util";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 
 /** One of restic's snapshots. */
@@ -23,23 +24,15 @@ type Fields = Readonly<Record<string, unknown>>;
 const consistencies: readonly Consistency[] = ["stopped", "snapshot", "frozen", "hook"];
 const timeMax = 253_402_300_799_000;
 
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 const fieldsOf = (value: unknown): Fields => (typeof value === "object" && value !== null ? (value as Fields) : {});
-export const messageOf = (line: string): Fields => fieldsOf(parsed(line));
+export const messageOf = (line: string): Fields => fieldsOf(parseJson(line));
 export const countOf = (value: unknown): number => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : 0);
 export const shortId = (value: unknown): string | undefined =>
   typeof value === "string" ? /^[0-9a-f]{8}/.exec(value)?.[0] : undefined;
 
 /** Of `restic snapshots --json`, oldest first. */
 export function storedIn(text: string): readonly Stored[] {
-  const list = parsed(text);
+  const list = parseJson(text);
   if (list !== null && !Array.isArray(list)) throw new Error("restic has printed no list of backups");
   const all = ((list ?? []) as readonly unknown[]).map(fieldsOf).flatMap(({ id, time, hostname: host, tags }): Stored[] => {
     const at = typeof time === "string" ? Date.parse(time) : Number.NaN;

@@ -1,6 +1,7 @@
 /** The highest epoch that has written to a volume, kept beside its data (docs/internals/storage/volumes.md). */
 import { mkdir, open, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
@@ -73,11 +74,7 @@ export async function syncPath(path: string | Buffer): Promise<void> {
 }
 
 /** None if the folder is missing. Every other failure is one. */
-export const namesOf = (folder: string): Promise<readonly string[]> =>
-  readdir(folder).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-    return [];
-  });
+export const namesOf = (folder: string): Promise<readonly string[]> => readdir(folder).catch(ifMissing([]));
 
 const marksOf = async (place: string, files: MarkFiles): Promise<readonly Epoch[]> =>
   (await files.names(markFolder(place)))
