@@ -67,7 +67,7 @@ async function brokenFailure(connection: Connection, instance: InstanceShown): P
 /** For reasons to wait that no change of the file ends. */
 const remedies: Readonly<Record<string, string>> = {
   volume: "bring the node or the data back, promote a replica, or start empty: aether volume remove VOLUME",
-  secret: "put the file on a node; docs/guides/maintenance/agent-hosts.md#secrets says where",
+  secret: "put the file on a node; docs/guides/maintenance/agent-hosts.md#secrets-stored-on-the-node says where",
   lost: "it goes on when the node is back or proven off; see: aether fence list",
   late: "they are overloaded or far away; see: aether node list",
   agents: "to see which are missing: aether agent abandon --dry-run",
