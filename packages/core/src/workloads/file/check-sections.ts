@@ -18,7 +18,7 @@ const keys = {
     ...key(
       is.headers,
       '{ Host = "shop.example.com" }',
-      "[those of the first route](../guides/workloads/workloads.md#health-and-readiness-checks)",
+      "[those of the first route](../guides/workloads/workloads.md#health-and-readiness)",
       "What an http check sends.",
     ),
     secret: true as const,
@@ -35,11 +35,11 @@ const keys = {
 const failures = (doc: string) => key(is.whole(1, 1_000), "5", "`3`", doc);
 
 export const healthSection = {
-  doc: "An instance that fails this [check](../guides/workloads/workloads.md#health-and-readiness-checks) is restarted. Until it passes, it is not ready.",
+  doc: "An instance that fails this [check](../guides/workloads/workloads.md#health-and-readiness) is restarted. Until it passes, it is not ready.",
   keys: { ...keys, failures: failures("So many in a row count as a crash.") },
 };
 
 export const readinessSection = {
-  doc: "An instance that fails this [check](../guides/workloads/workloads.md#health-and-readiness-checks) gets no traffic, and is never restarted for it.",
+  doc: "An instance that fails this [check](../guides/workloads/workloads.md#health-and-readiness) gets no traffic, and is never restarted for it.",
   keys: { ...keys, failures: failures("So many in a row end its traffic. One pass brings it back.") },
 };
