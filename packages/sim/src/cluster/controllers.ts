@@ -1,5 +1,10 @@
-/** Starts the daemon's list of controllers on a simulated node. */
+/**
+ * Starts the `controllers` of all the daemon's modules on a simulated node. No module's `start` is called, since those open real files
+ * and sockets. That leaves out the controllers of artifacts, secrets, volume replicas, service addresses, feeds, certificates, scaling,
+ * OTLP and chassis. Those of alerts and endpoints are added with simulated ports, in the runs that need them.
+ */
 import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import type { ControllerPorts } from "@aether/node/internal/controllers";
 import type { OpenSwitch } from "@aether/node/internal/fencing/devices/power-switch";
 import type { LeaderDutiesOptions } from "@aether/node/internal/cluster/controllers/leader-duties";
 import { makeRefusalLedger, type RefusalLedger } from "@aether/node/internal/cluster/gateway/refusals";
@@ -43,16 +48,17 @@ export function startControllers(parts: StartParts, running: Running): void {
   cluster.onRuns(parts, running, liveness);
   const otherSwitch: OpenSwitch = cluster.switchesOf?.(parts.process) ?? (() => Promise.reject(new Error("no switch answers")));
   const askAgents: EndpointPorts["askAgents"] = (question) => cluster.askAgents(parts, question);
-  node.build.startControllers({
+  const endpoints =
+    cluster.plan.outages === undefined ? [] : [endpointController({ askAgents, timers: clock, log: options.log })];
+  const added = [...cluster.alertsOf(parts, running), ...endpoints];
+  const ports: ControllerPorts = {
     openSwitch: async (name, level, signal) =>
       level.type === "provider" && store.world.get(instances, name) !== undefined
         ? cluster.cloud.switchOf(parts.process, { world: store.world, own: node.name, now: () => clock.wall() }, name, signal)
         : otherSwitch(name, level, signal),
     ...options,
     liveness,
-    alerts: cluster.alertsOf(parts, running),
     askAgents,
-    names: cluster.plan.outages === undefined ? [] : [endpointController({ askAgents, timers: clock, log: options.log })],
     registry: node.build.registry,
     timers: clock,
     gateway: running.gateway,
@@ -61,8 +67,17 @@ export function startControllers(parts: StartParts, running: Running): void {
     refusals: refuseStrangers(parts),
     drawId: () => String(cluster.stream("request ids").below(2 ** 32)),
     onError: (error) => cluster.failed(error),
-  });
+  };
+  node.build.startControllers(ports, (shared) => [...shared, ...added].toSorted((a, b) => rankOf(a) - rankOf(b)));
 }
+
+/** The order of starting decides the order of timers, so pinned seeds replay only with this one. Other controllers start after these. */
+const pinnedOrder =
+  `membership feature-level checkpoints clocks instances backup-write backup-push refusals own-disruption agent-contact
+  workloads endpoints volume-jobs services verdicts alerts alerts-leadership receivers fences power`.split(/\s+/);
+
+const rankOf = ({ name }: { readonly name: string }): number =>
+  pinnedOrder.includes(name) ? pinnedOrder.indexOf(name) : pinnedOrder.length;
 
 /** Counts refusals until the faults end. */
 function refuseStrangers({ cluster, node, process }: StartParts): RefusalLedger {

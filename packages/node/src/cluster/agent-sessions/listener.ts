@@ -35,7 +35,7 @@ export interface ListenerOptions {
   readonly standbys?: Pick<Standbys, "accept">;
   readonly connectionsMax: number;
   readonly onFull: () => void;
-  readonly serveArtifact?: ServeArtifact;
+  readonly serveArtifact?: ServeArtifact | undefined;
   readonly serveSecrets?: ServeSecrets | undefined;
   /** For people without a certificate. It must limit the time of the connection itself. */
   readonly serveLogin?: ((request: IncomingMessage, response: ServerResponse) => Promise<void>) | undefined;

@@ -23,7 +23,7 @@ import { Tickets } from "./tickets.ts";
 export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
   readonly store: EventStore;
   readonly member: number;
-  readonly serveArtifact: ServeArtifact;
+  readonly serveArtifact?: ServeArtifact | undefined;
   readonly serveSecrets?: ServeSecrets | undefined;
   readonly serveLogin?: ListenerOptions["serveLogin"];
   /** Given what the hub gets, it makes what answers installers. */

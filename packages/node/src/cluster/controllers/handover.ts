@@ -2,6 +2,9 @@
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/internal/types";
 
+/** How long a leader that is about to go away waits for its successor. */
+export const handOverMs = 2_000;
+
 /** The voter that could lead soonest: heard from lately, and furthest along. Undefined when there is none, or we do not lead. */
 export function pickSuccessor(status: CoreStatus): NodeId | undefined {
   if (status.role.state !== "leader") return undefined;

@@ -2,23 +2,23 @@
 import { join } from "node:path";
 import { allRoutes } from "@aether/core/internal/api/routes";
 import { registry } from "@aether/core/internal/registry";
-import type { PeerSight } from "../monitoring/alerts/peer-sight.ts";
-import { pageFiles } from "../monitoring/dashboard-page/files.ts";
-import { dashboardHandlers } from "../monitoring/dashboard/handlers.ts";
-import { DashboardService } from "../monitoring/dashboard/service.ts";
+import type { PeerSight } from "./alerts/peer-sight.ts";
+import { pageFiles } from "./dashboard-page/files.ts";
+import { dashboardHandlers } from "./dashboard/handlers.ts";
+import { DashboardService } from "./dashboard/service.ts";
 import type { Gateway } from "../cluster/gateway/gateway.ts";
 import { clientTls } from "../base/pki/tls.ts";
 import type { RunningMember } from "../cluster/member/member.ts";
 import { makePeerHttp } from "../cluster/member/peer-http.ts";
-import { overviewHandlers } from "../monitoring/overview/handlers.ts";
-import { LiveOverview } from "../monitoring/overview/live.ts";
-import { alsoInThePast } from "../monitoring/history/handlers.ts";
-import { Past } from "../monitoring/history/past.ts";
+import { overviewHandlers } from "./overview/handlers.ts";
+import { LiveOverview } from "./overview/live.ts";
+import { alsoInThePast } from "./history/handlers.ts";
+import { Past } from "./history/past.ts";
 import { declaredHandlers, type WorldParts } from "../cluster/server/declared-handlers.ts";
 import { provide, type Handler } from "../cluster/server/handler.ts";
 import type { Hub } from "../cluster/agent-sessions/hub.ts";
-import { telemetryHandlers, TelemetryService } from "../monitoring/telemetry/service.ts";
-import type { Aetherd } from "./aetherd-process.ts";
+import { telemetryHandlers, TelemetryService } from "./telemetry/service.ts";
+import type { Daemon } from "../cluster/module-contract.ts";
 
 export interface Watching {
   readonly telemetry: TelemetryService;
@@ -31,7 +31,7 @@ export interface Watching {
 const peerLimits = { replyBytesMax: 16 * 1024 * 1024, connectionsMax: 8 };
 
 export function startWatching(
-  d: Aetherd,
+  d: Daemon,
   { member, store }: RunningMember,
   gateway: Gateway,
   hub: Hub,

@@ -2,24 +2,24 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { EventStore } from "@aether/store/internal/types";
-import { type ChangingBackups } from "../cluster/backup/changing-service.ts";
-import type { PeerTransport } from "../cluster/transport/peer-transport.ts";
-import { startMemberAgent } from "../cluster/controllers/member-agent.ts";
-import { paths } from "../cluster/enrolment/start-script.ts";
-import { startOwnAddress } from "../cluster/controllers/own-address.ts";
-import { startPeerRounds } from "../cluster/controllers/peer-rounds.ts";
-import type { RunningMember } from "../cluster/member/member.ts";
-import { gatherStatuses, type PeerStatus } from "../cluster/member/peer-status.ts";
-import { type Gateway } from "../cluster/gateway/gateway.ts";
-import type { Aetherd } from "./aetherd-process.ts";
+import { type ChangingBackups } from "./backup/changing-service.ts";
+import type { PeerTransport } from "./transport/peer-transport.ts";
+import { startMemberAgent } from "./controllers/member-agent.ts";
+import { paths } from "./enrolment/start-script.ts";
+import { startOwnAddress } from "./controllers/own-address.ts";
+import { startPeerRounds } from "./controllers/peer-rounds.ts";
+import type { RunningMember } from "./member/member.ts";
+import { gatherStatuses, type PeerStatus } from "./member/peer-status.ts";
+import { type Gateway } from "./gateway/gateway.ts";
+import type { Daemon } from "./module-contract.ts";
 import { exitCodes } from "../base/process/exit-codes.ts";
-import { nodeRow } from "../cluster/member/rows.ts";
+import { nodeRow } from "./member/rows.ts";
 import { version } from "../base/process/version.ts";
 
 const peerStatusMs = 900;
 
 export function roundsOf(
-  d: Aetherd,
+  d: Daemon,
   member: RunningMember<PeerTransport>,
   onHeard: (statuses: readonly PeerStatus[]) => void,
 ): () => void {
@@ -57,7 +57,7 @@ export function roundsOf(
 
 /** Tells where this member is, and believes the others: an entry may be older than what a member that is connected says of itself. */
 export function followAddresses(
-  d: Aetherd,
+  d: Daemon,
   { member, store, transport }: RunningMember<PeerTransport>,
   gateway: Gateway,
 ): () => void {
@@ -75,7 +75,7 @@ export function followAddresses(
 }
 
 /** Only on a machine that has the unit of a member's agent. AETHER_ROOT stands for the disk of a machine in tests. */
-export function followMemberRoles(d: Aetherd, store: EventStore, gateway: Gateway): () => void {
+export function followMemberRoles(d: Daemon, store: EventStore, gateway: Gateway): () => void {
   const { configuration, log, dialAt } = d;
   if (configuration.fleet === null || !existsSync(`${process.env["AETHER_ROOT"] ?? ""}${paths.memberAgentUnit}`))
     return () => undefined;
@@ -94,7 +94,7 @@ export function followMemberRoles(d: Aetherd, store: EventStore, gateway: Gatewa
 
 /** Takes what the cluster's row says as soon as it is applied. Raft's timing waits for the next start. */
 export function followConfiguration(
-  { configuration, settings }: Aetherd,
+  { configuration, settings }: Daemon,
   store: EventStore,
   backups: ChangingBackups,
 ): () => void {

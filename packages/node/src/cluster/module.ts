@@ -1,0 +1,182 @@
+/** The cluster's own part of a member: the way to the leader, the rounds of statuses, backups, and the port for agents. */
+import { randomUUID } from "node:crypto";
+import { registry } from "@aether/core/internal/registry";
+import type { EventStore } from "@aether/store/internal/types";
+import { sign } from "../base/pki/signing.ts";
+import { clientTls } from "../base/pki/tls.ts";
+import { AgentService } from "./agent-sessions/service.ts";
+import { makeChangingBackups, type ChangingBackups } from "./backup/changing-service.ts";
+import { moveRepository } from "./backup/move-repository.ts";
+import type { BackupDeps } from "./backup/operations.ts";
+import { backupControllers, type BackupPort } from "./backup/passes.ts";
+import { makePeerRepositories } from "./backup/peer-repository.ts";
+import { openBackups, repositoryFolder } from "./backup/service.ts";
+import { leaderControllers, type LeaderDutiesOptions } from "./controllers/leader-duties.ts";
+import { refusalController, type RefusalControllerParts } from "./controllers/refusal-recorder.ts";
+import { followAddresses, followConfiguration, followMemberRoles, roundsOf } from "./following.ts";
+import { makeGateway, type Gateway } from "./gateway/gateway.ts";
+import { makeLeaderLink } from "./gateway/leader-link.ts";
+import type { StreamDeps } from "./gateway/stream-session.ts";
+import { gatherStatuses, type PeerStatus } from "./member/peer-status.ts";
+import { defineModule, type Daemon, type MemberBase } from "./module-contract.ts";
+import type { NodeController } from "./runner/controller.ts";
+import { agentHandlers } from "./server/agent-handlers.ts";
+import { backupHandlers } from "./server/backup-handlers.ts";
+import { logHandlers } from "./server/log-handlers.ts";
+import { restartAfterAnswer } from "./server/member-handlers.ts";
+import { raftHandlers, streamHandlers } from "./server/socket-handlers.ts";
+import { upgradeHandlers, type UpgradeParts } from "./server/upgrade-handlers.ts";
+import { returnController } from "./upgrade/own-disruption.ts";
+
+export interface ClusterServices extends MemberBase {
+  readonly gateway: Gateway;
+  readonly backups: ChangingBackups;
+  /** What most handlers need. */
+  readonly operations: BackupDeps;
+  /** What the others said in the newest round. */
+  readonly heard: () => readonly PeerStatus[];
+  readonly onRound: (listener: (statuses: readonly PeerStatus[]) => void) => void;
+}
+
+interface Needs extends MemberBase {
+  readonly artifacts: { heldAnywhere(): Promise<ReadonlySet<string>> };
+}
+
+interface Ports extends LeaderDutiesOptions, RefusalControllerParts {
+  readonly gateway: Gateway;
+  readonly backups: BackupPort;
+}
+
+const peerStatusMs = 2_000;
+
+export const clusterModule = defineModule({
+  start: (s: Needs) => {
+    const { daemon: d, member, store, node, cluster } = s;
+    const link = makeLeaderLink({ tls: clientTls(d.tls, { clusterId: cluster.id }), addressOf: s.addressOf });
+    const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
+    let heard: readonly PeerStatus[] = [];
+    const listeners: Parameters<ClusterServices["onRound"]>[0][] = [(statuses) => (heard = statuses)];
+    const stopRounds = roundsOf(d, member, (statuses) => listeners.forEach((listener) => listener(statuses)));
+    const backups = backupsOf(d, store, gateway);
+    const followed = [
+      followConfiguration(d, store, backups),
+      followAddresses(d, member, gateway),
+      followMemberRoles(d, store, gateway),
+    ];
+    const operations: BackupDeps = {
+      node,
+      store,
+      gateway,
+      registry,
+      cluster,
+      clock: d.clock.now,
+      heldArtifacts: () => s.artifacts.heldAnywhere(),
+      get backups() {
+        return backups.current;
+      },
+    };
+    const streams: StreamDeps = {
+      node,
+      store,
+      gateway,
+      registry,
+      leader: s.leader,
+      refusalOf: (actor) => d.revocations.refusalOfActor(actor),
+      onDenied: (what, caller) => s.onRefused(what, `${caller.role}:${caller.name}`, ""),
+    };
+    return {
+      gives: {
+        gateway,
+        backups,
+        operations,
+        streams,
+        heard: () => heard,
+        onRound: (listener: (typeof listeners)[number]) => void listeners.push(listener),
+        heardAgoMs: (id: number) => member.transport.heardAgoMs(id),
+        own: () => d.releases.notes(),
+        signer: {
+          get certificate() {
+            return d.tls.certificate;
+          },
+          sign: (statement: Uint8Array) => sign(d.tls.key, statement),
+        },
+        refusals: d.refusals,
+        drawId: randomUUID,
+      },
+      interrupt: () => followed.forEach((unfollow) => unfollow()),
+      stop: async () => {
+        await backups.stop();
+        stopRounds();
+        link.close();
+      },
+    };
+  },
+  controllers: (p: Ports) => [
+    ...leaderControllers(p),
+    ...backupControllers(p.backups),
+    refusalController(p),
+    returnController(p),
+  ],
+  handlers: (serve) => {
+    serve(logHandlers(), (s) => s.operations);
+    serve(backupHandlers(), (s) => s.operations);
+    serve(upgradeHandlers, (s) => upgradeParts(s, peerStatusMs));
+    serve(streamHandlers(), (s) => s.streams);
+    serve(raftHandlers, (s) => s.member.transport);
+  },
+});
+
+/** A module of its own, because it starts after those that have endpoints for agents. */
+export const agentPortModule = defineModule({
+  start: (s: ClusterServices) => {
+    const { daemon, member, store, gateway, node, cluster, log, timers, addressOf, onRefused } = s;
+    const { tls, clock, configuration } = daemon;
+    const shared = { registry, store, gateway, node, log, timers, addressOf, onRefused, tls, clock };
+    const agents = new AgentService({
+      ...shared,
+      ...s.agentEndpoints,
+      clusterId: cluster.id,
+      member: member.member,
+      listen: configuration.listen,
+    });
+    return { gives: { agents, liveness: agents.liveness }, interrupt: () => agents.stop() };
+  },
+  controllers: (p: { readonly liveness: NodeController }) => [p.liveness],
+  handlers: (serve) => serve(agentHandlers, (s) => s),
+});
+
+/** `askMs`: how long the other members may take to tell their status. */
+export const upgradeParts = (
+  { daemon: d, operations, ownStatus: own }: Pick<ClusterServices, "daemon" | "operations" | "ownStatus">,
+  askMs: number,
+): UpgradeParts => ({
+  ...operations,
+  releases: d.releases,
+  restart: (why) => restartAfterAnswer(d, why),
+  statuses: async () => [
+    own(),
+    ...(await gatherStatuses(d.http, operations.cluster.id, d.book.others(operations.store.world, []), askMs)),
+  ],
+});
+
+export function backupsOf(d: Daemon, store: EventStore, gateway: Gateway): ChangingBackups {
+  const { cluster, node, dataDir } = d.configuration;
+  const place = () => ({ settings: d.settings.settings.backup, dataDir, node: node.name });
+  const start = () =>
+    openBackups({
+      ...place(),
+      cluster,
+      token: d.settings.token,
+      store,
+      gateway,
+      peers: makePeerRepositories(clientTls(d.tls, { clusterId: cluster.id }), d.dialAt),
+      log: d.log,
+    });
+  return makeChangingBackups(start, async (old) => {
+    const to = repositoryFolder(place());
+    await moveRepository(old, to).then(
+      (moved) => moved && d.log.info("backup-moved", { from: old, to }),
+      (error: Error) => d.log.error("backup-move-failed", { from: old, to, message: error.message }),
+    );
+  });
+}

@@ -1,0 +1,10 @@
+/** Installs of machines on a member. */
+import { defineModule } from "../cluster/module-contract.ts";
+import { startInstalls } from "./installs/service.ts";
+import { ArtifactService } from "../workloads/artifacts/service.ts";
+
+export const metalModule = defineModule({
+  start: ({ artifacts }: { readonly artifacts: ArtifactService }) => ({
+    agentEndpoints: { installs: (ports) => startInstalls(ports, artifacts) },
+  }),
+});

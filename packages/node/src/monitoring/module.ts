@@ -1,0 +1,42 @@
+/** Alerts, metrics, the overview and the dashboard on a member. */
+import { AgentService } from "../cluster/agent-sessions/service.ts";
+import { defineModule, type Daemon } from "../cluster/module-contract.ts";
+import type { ClusterServices } from "../cluster/module.ts";
+import { PeerSight } from "./alerts/peer-sight.ts";
+import { alertControllers } from "./alerts/service.ts";
+import { verdictHandlers } from "./alerts/verdict-handlers.ts";
+import { memberMetrics, type MetricSources } from "./metrics/member-metrics.ts";
+import { otlpHandlers } from "./metrics/otlp-handlers.ts";
+import { MetricsService } from "./metrics/service.ts";
+import { readinessHandler } from "./metrics/status-handlers.ts";
+import { startWatching, watchingHandlers } from "./watching.ts";
+import type { MemberSecrets } from "../workloads/secrets/service.ts";
+
+interface Needs extends ClusterServices {
+  readonly daemon: Daemon & MetricSources;
+  readonly agents: AgentService;
+  readonly secrets: MemberSecrets;
+}
+
+export const monitoringModule = defineModule({
+  start: (s: Needs) => {
+    const { daemon: d, gateway, agents, secrets, log } = s;
+    const sight = new PeerSight(s.node, s.store);
+    s.onRound((statuses) => sight.heard([s.ownStatus(), ...statuses]));
+    const watching = startWatching(d, s.member, gateway, agents.hub, sight);
+    const metrics = new MetricsService({ ...d.configuration, secrets, log, read: () => memberMetrics(d) });
+    const alerts = alertControllers({ ...d.configuration, secrets, gateway, sight, agents, samples: watching.telemetry.feed });
+    return {
+      // Controllers ask agents through the metrics, which time the auctions.
+      gives: { sight, watching, metrics, askAgents: metrics.bidding.measured((question) => agents.ask(question)) },
+      controllers: [...alerts, metrics.controller],
+      stop: () => watching.stop(),
+    };
+  },
+  handlers: (serve) => {
+    serve([readinessHandler], (s) => s.operations);
+    serve(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching }));
+    serve(verdictHandlers, (s) => s);
+    serve(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics }));
+  },
+});

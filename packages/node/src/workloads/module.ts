@@ -1,0 +1,103 @@
+/** The scheduler, artifacts, secrets and `exec` on a member. */
+import { registry } from "@aether/core/internal/registry";
+import type { EventStore } from "@aether/store/internal/types";
+import { clientTls } from "../base/pki/tls.ts";
+import { AgentService } from "../cluster/agent-sessions/service.ts";
+import type { ChangingBackups } from "../cluster/backup/changing-service.ts";
+import { remoteOf } from "../cluster/backup/service.ts";
+import type { Gateway } from "../cluster/gateway/gateway.ts";
+import { defineModule, type Daemon } from "../cluster/module-contract.ts";
+import type { ClusterServices } from "../cluster/module.ts";
+import { RotationService } from "../identity/rotation/service.ts";
+import { artifactControllers } from "./artifacts/controllers.ts";
+import { artifactHandlers } from "./artifacts/handlers.ts";
+import { artifactsForAgents } from "./artifacts/serve.ts";
+import { ArtifactService } from "./artifacts/service.ts";
+import { accessHandlers } from "./exec/handlers.ts";
+import { StreamService } from "./exec/service.ts";
+import { workloadController, type AuctionPorts } from "./scheduler/controller.ts";
+import { auctionHandlers } from "./scheduler/handlers.ts";
+import { usageHandlers } from "./scheduler/usage-handlers.ts";
+import { secretHandlers } from "./secrets/handlers.ts";
+import { resealController } from "./secrets/reseal.ts";
+import { rotationHandlers } from "./secrets/rotation-handlers.ts";
+import { secretsForAgents } from "./secrets/serve.ts";
+import type { MemberSecrets } from "./secrets/service.ts";
+import { versionCheckController } from "./secrets/version-check.ts";
+
+interface Needs extends ClusterServices {
+  readonly agents: AgentService;
+  readonly rotation: RotationService;
+  readonly secrets: MemberSecrets;
+}
+
+export const workloadsModule = defineModule({
+  start: (s: Needs) => {
+    const { daemon: d, store, gateway, cluster, secrets } = s;
+    const artifacts = artifactsOf(d, store, gateway, s.backups);
+    const access = new StreamService({
+      node: s.node,
+      member: s.member.member,
+      store,
+      gateway,
+      tls: clientTls(d.tls, { clusterId: cluster.id }),
+      addressOf: s.addressOf,
+      dataDir: d.configuration.dataDir,
+      summon: async (name, key) => {
+        const { tickets, hub, standbys } = s.agents;
+        return (await tickets.summon(hub.questions, name, key)) ?? tickets.summon(standbys, name, key);
+      },
+    });
+    s.onRound((statuses) => secrets.loginTurns.heard(statuses));
+    return {
+      gives: { artifacts, access },
+      controllers: [
+        ...artifactControllers(artifacts),
+        resealController(secrets.keyring),
+        versionCheckController({ versionOf: secrets.versionOf, now: () => s.timers.now() }),
+      ],
+      agentEndpoints: {
+        serveArtifact: artifactsForAgents(artifacts, cluster.id),
+        serveSecrets: secretsForAgents({
+          secrets,
+          store,
+          gateway,
+          clusterId: cluster.id,
+          clock: d.clock.now,
+          known: () => store.applied,
+        }),
+      },
+      interrupt: () => {
+        access.stop();
+        artifacts.stop();
+      },
+    };
+  },
+  controllers: (p: AuctionPorts) => [workloadController(p)],
+  handlers: (serve) => {
+    serve(artifactHandlers, (s) => s.artifacts);
+    serve([...auctionHandlers, ...usageHandlers], (s) => ({ ...s.operations, agents: s.agents }));
+    serve(secretHandlers, (s) => ({ ...s.operations, secrets: s.secrets }));
+    serve(rotationHandlers, (s) => ({ ...s.operations, tls: s.daemon.tls, rotation: s.rotation }));
+    serve(accessHandlers(), (s) => s.access);
+  },
+});
+
+export function artifactsOf(d: Daemon, store: EventStore, gateway: Gateway, backups: ChangingBackups): ArtifactService {
+  const { cluster, node, dataDir } = d.configuration;
+  return new ArtifactService({
+    node: node.name,
+    dataDir,
+    registry,
+    store,
+    gateway,
+    tls: clientTls(d.tls, { clusterId: cluster.id }),
+    log: d.log,
+    clock: d.clock.now,
+    addressOf: (id) => d.dialAddressOf(store, id),
+    backups: () => {
+      const { settings, home } = backups.current;
+      return { dir: home.dir, remote: settings.remote === null ? null : remoteOf({ settings, token: d.settings.token }) };
+    },
+  });
+}
