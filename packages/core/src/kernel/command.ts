@@ -84,3 +84,6 @@ export interface CommandType<C extends Command = Command> {
   readonly parse: (input: unknown) => C | Rejection;
   readonly decide: Decide<C>;
 }
+
+/** The command is accepted, and there is nothing to record. */
+export const nothing: Decision = { events: [] };

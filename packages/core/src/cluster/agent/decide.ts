@@ -1,7 +1,7 @@
 /** The rules of agents that have a row: duty, labels, receipts, contact. */
 import { changedProfile, labelsMax } from "../../kernel/labels.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
-import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
+import { reject, nothing, type Command, type Decide, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
@@ -16,7 +16,6 @@ import * as events from "./events.ts";
 import { agents, dueOf, isJudged, standingOf, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
 
-const nothing: Decision = { events: [] };
 const contactEvents = { reachable: events.AgentReturned, suspected: events.AgentSuspected, lost: events.AgentLost };
 
 export const agentRules = [

@@ -1,13 +1,12 @@
 /** The rules of the backups' row: every request has one receipt, and what is known already is not said again. */
 import { clusters } from "../cluster/state.ts";
-import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { backupsOf } from "./state.ts";
 
-const nothing: Decision = { events: [] };
 const nameOf = ({ role, name }: Identity): string => `${role}:${name}`;
 
 function elsewhere(world: World, id: string): Rejection | null {

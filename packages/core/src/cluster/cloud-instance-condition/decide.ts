@@ -1,12 +1,10 @@
 /** The rules of conditions and targets: what is known is not said again, and a receipt is for the newest intent. */
 import { clusters } from "../cluster/state.ts";
-import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { conditionsOf } from "./state.ts";
-
-const nothing: Decision = { events: [] };
 
 function elsewhere(world: World, id: string): Rejection | null {
   if (world.get(clusters, id) !== undefined) return null;

@@ -1,6 +1,6 @@
 /** The rules of machines: one at most for a node, each step said once, and what an older leader says of an older attempt is stale. */
 import { theCluster } from "../cluster/state.ts";
-import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
 import type { World } from "../../kernel/world.ts";
@@ -11,7 +11,6 @@ import { instances, removedForHealing, waits, type InstanceRow } from "./state.t
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
 import { carriesAgent, isExpectedAgent, tokenCreated, tokenWithdrawn } from "./agent-machine.ts";
 
-const nothing: Decision = { events: [] };
 const rowOf = (world: World, node: string): InstanceRow | undefined => world.get(instances, node)?.row;
 const nodeOf = (world: World, node: string): NodeRow | undefined => world.get(members, node)?.row;
 

@@ -1,5 +1,5 @@
 /** The rules of the cluster row: it is made once, grows by intent, and remembers what its members report. */
-import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { NodeExpected, NodeJoined } from "../member/events.ts";
@@ -21,7 +21,6 @@ import { decideTimesAhead } from "./times-ahead.ts";
 /** Rows of nodes, those that have left included. */
 export const nodesMax = 1_000;
 
-const nothing: Decision = { events: [] };
 const noCluster = (name: string): Rejection =>
   reject("not_found", `there is no cluster ${name} here`, "aether cluster bootstrap FILE initialises it");
 const rowOf = (world: World, name: string): ClusterRow | undefined => world.get(clusters, name)?.row;

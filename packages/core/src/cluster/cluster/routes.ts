@@ -6,7 +6,7 @@ import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { ScaleCluster } from "./commands.ts";
 import { numberFault } from "../setting/number-fault.ts";
-import { theCluster } from "./state.ts";
+import { theCluster, featureLevelOf } from "./state.ts";
 
 const Members = Schema.Array(Count);
 const RefusalRow = Schema.Struct({ what: Schema.String, identity: Schema.String, address: Schema.String, count: Count });
@@ -80,7 +80,7 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
     summary: "The cluster's feature level",
     description: "A member below 0.6.0 lacks this route, and ignores the fields of a request that it does not know.",
     success: named("FeatureLevel", Schema.Struct({ featureLevel: Count })),
-    read: (world) => ({ featureLevel: theCluster(world)?.row.featureLevel ?? 1 }),
+    read: (world) => ({ featureLevel: featureLevelOf(world) }),
   }),
   scale: route({
     method: "POST",

@@ -172,3 +172,5 @@ function recovered(row: ClusterRow, event: typeof ClusterRecovered.Type): Cluste
   const { configurationIndex: _index, ...kept } = row;
   return { ...kept, clusterId, size: 1, nextMember: member + 1, state: "ready", leader: null, recoveries };
 }
+
+export const featureLevelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;

@@ -2,7 +2,7 @@
  * The budget for disruptions of members: one row, which whatever takes a member down on purpose must hold
  * (docs/internals/maintenance/disruptions.md).
  */
-import { theCluster } from "../cluster/state.ts";
+import { featureLevelOf } from "../cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -24,7 +24,7 @@ export function evolveDisruption(_row: DisruptionRow | undefined, event: Disrupt
 }
 
 /** A cluster below its level has no row, and relies on the quorum's rule alone. Its leader may not even know the commands. */
-export const hasBudget = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= DisruptionBegun.level;
+export const hasBudget = (world: World): boolean => featureLevelOf(world) >= DisruptionBegun.level;
 
 /** The event that takes the budget. */
 export const takeBudget = (world: World, disruption: Disruption): readonly DomainEvent[] =>

@@ -1,5 +1,5 @@
 /** The rules of nodes: who may come, go and pause, and when the cluster can spare one. */
-import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { theCluster } from "../cluster/state.ts";
@@ -11,7 +11,6 @@ import { quorumWithout } from "./quorum.ts";
 import { hasJoined, joinedMembers, members, type NodeRow } from "./state.ts";
 import { contactEvent, dutyAfter, dutyWord, type Duty } from "./transitions.ts";
 
-const nothing: Decision = { events: [] };
 const rowOf = (world: World, name: string): NodeRow | undefined => world.get(members, name)?.row;
 
 /** The row, or the refusal that there is none. */

@@ -1,6 +1,6 @@
 /** The rules of restorations. Facts are made here, on the leader, by each noun's codec: nobody can stage an event that a codec would not make. */
-import { theCluster } from "../cluster/state.ts";
-import { reject, type CommandType, type Decision, type Rejection } from "../../kernel/command.ts";
+import { featureLevelOf } from "../cluster/state.ts";
+import { reject, nothing, type CommandType, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { jsonEqual } from "../../kernel/json.ts";
 import { asWritten, type Registry } from "../../kernel/registry.ts";
@@ -13,9 +13,6 @@ import { partId, partOf, restorationParts, restorations, type RestorationRow } f
 
 /** Rows of restorations that are kept, the newest. */
 export const restorationsMax = 20;
-
-const levelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
-const nothing: Decision = { events: [] };
 
 /** One at a time: a restoration that begins takes the place of one that was not applied. */
 export function decideBegin(world: World, { id, source, things, parts }: typeof commands.BeginRestore.Type): Decision {
@@ -64,11 +61,11 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   for (const desired of command.things) {
     const made = factsOf(registry, world, command.overrides === true ? { ...desired, ...positionOf(world, desired) } : desired);
     if ("rejected" in made) return made;
-    facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => levelOf(world))));
+    facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => featureLevelOf(world))));
     things.push(made.thing);
   }
   // As for events that are in an entry: a member of an older build could not read them.
-  const beyond = facts.find(({ type }) => (registry.event(type)?.level ?? Infinity) > levelOf(world));
+  const beyond = facts.find(({ type }) => (registry.event(type)?.level ?? Infinity) > featureLevelOf(world));
   if (beyond !== undefined) return tooNew(world, beyond.type);
   const partStaged = events.RestorePartStaged.of(command.id, { things, events: facts });
   return { events: [partStaged, events.RestorePartAdded.of(restoration, { part })] };
@@ -96,13 +93,13 @@ function factsOf(
   const facts = codec.restore(id, stored?.row, isAbsent ? undefined : desired.wanted, world);
   if (typeof facts === "string") return reject("conflict", `${noun} ${id} cannot be restored: ${facts}`, "plan again without it");
   const level = isAbsent || facts.length === 0 ? 0 : (codec.level?.(desired.wanted) ?? 0);
-  return level > levelOf(world) ? tooNew(world, `${noun} ${id}`) : { thing, facts };
+  return level > featureLevelOf(world) ? tooNew(world, `${noun} ${id}`) : { thing, facts };
 }
 
 const tooNew = (world: World, what: string): Rejection =>
   reject(
     "feature_level",
-    `${what} needs a feature level above ${levelOf(world)}, which the cluster is at`,
+    `${what} needs a feature level above ${featureLevelOf(world)}, which the cluster is at`,
     "raise the cluster's feature level first: aether cluster upgrade --finalize",
   );
 
@@ -165,7 +162,7 @@ function overridden(registry: Registry, world: World, thing: ChangingThing, stag
   try {
     const left = after.get(thing.noun, thing.id);
     const made = (stored ?? left) && codec.restore(thing.id, stored?.row, left && codec.wanted(left.row), world);
-    const written = typeof made === "object" ? made.map((fact) => asWritten(registry, fact, () => levelOf(world))) : [];
+    const written = typeof made === "object" ? made.map((fact) => asWritten(registry, fact, () => featureLevelOf(world))) : [];
     return jsonEqual(written, staged) ? current : thing;
   } catch {
     // `evolve` throws on an event that the row can no longer take.

@@ -1,6 +1,6 @@
 /** The rules of upgrades. Every command may be repeated, because two terminals may follow the same upgrade. */
 import { clusters, theCluster } from "../cluster/state.ts";
-import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../member/state.ts";
@@ -8,8 +8,6 @@ import { nodeReboots } from "../../maintenance/reboot/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { upgradeOf, type UpgradeRow } from "./state.ts";
-
-const nothing: Decision = { events: [] };
 
 export function decideStart(world: World, { id, to, back }: typeof commands.StartUpgrade.Type): Decision {
   if (world.get(clusters, id) === undefined)

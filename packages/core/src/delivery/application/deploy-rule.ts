@@ -1,5 +1,5 @@
 /** `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { DeploymentRequested, servicesMax } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
@@ -140,7 +140,7 @@ function changeOf(world: World, declared: DeclaredService, force: boolean | unde
     const action = own === undefined && isSameContent(stable, comparedWith(stable)) ? "none" : "amend";
     return { ...change, action, release: { ...comparedWith(stable), number: stable.number } };
   }
-  const checkRoute = (theCluster(world)?.row.featureLevel ?? 1) < 6 ? undefined : checkRouteOf(content);
+  const checkRoute = featureLevelOf(world) < 6 ? undefined : checkRouteOf(content);
   const release = numbered(world, name, withCheckRoute(content, checkRoute));
   // Steps need a second side that serves.
   const isAlone = stable === null || (stable.inPlace && content.inPlace);

@@ -1,5 +1,5 @@
 /** Which deployments are kept. The completed ones outlast their service, unseen, so that a restore brings it back with a way back. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { DeploymentForgotten } from "../deployment/events.ts";
 import { deployments, deploymentsOf, type Deployment } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -28,7 +28,7 @@ export const forgottenLeftovers = (world: World, name: string): readonly DomainE
 export function forgottenAtRemoval(world: World, name: string): readonly DomainEvent[] {
   const own = deploymentsOf(world, name);
   // A leader of an earlier release would take them for a new service's.
-  if ((theCluster(world)?.row.featureLevel ?? 1) < 6) return forget(own);
+  if (featureLevelOf(world) < 6) return forget(own);
   const isGone = (service: string): boolean =>
     world.get(services, service) === undefined && world.countBy(workloads, "service", service) === 0;
   const expired = world.by(deployments, "state", "completed").filter(({ id }) => isGone(serviceOf(id)));

@@ -1,6 +1,6 @@
 /** A service in a backup: its stable release and its size. A service that runs another release gets there by a deployment. */
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -62,7 +62,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
     return decoded(Desired, rest, (desired) => {
       if (now !== undefined && now.tenant !== desired.tenant) return "its tenant cannot change";
       const open = world !== undefined && desired.release !== null ? underWay(world, id) : undefined;
-      const interrupts = open !== undefined && world !== undefined && (theCluster(world)?.row.featureLevel ?? 1) >= 6;
+      const interrupts = open !== undefined && world !== undefined && featureLevelOf(world) >= 6;
       if (now !== undefined && !interrupts && isSameJson(unnumbered(wantedOf(now)), unnumbered(desired)))
         return open === undefined ? [] : `${open} goes on below feature level 6; to end it: aether deploy rollback ${open}`;
       const fault =

@@ -2,7 +2,7 @@
 import * as commands from "../deployment/commands.ts";
 import { advance, deployments, isLastStep, phaseOf, type Deployment } from "../deployment/state.ts";
 import { allows, isFinal, type State } from "../deployment/transitions.ts";
-import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
@@ -10,8 +10,6 @@ import { percentText } from "../release/rollout.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { release } from "./progress.ts";
 import { visibleService } from "./state.ts";
-
-const nothing: Decision = { events: [] };
 
 export const noDeployment = (id: string): Rejection =>
   reject("not_found", `there is no deployment ${id}`, "see: aether app deployment list");

@@ -1,5 +1,5 @@
 /** What follows from the leader's measurements. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
 import { judge, type Judgement, type Limits } from "../deployment/judge.ts";
@@ -14,7 +14,7 @@ const extension = 3;
 export const verdictRules = [
   NoteCounters.decidedBy((world, { id, stage, readings }) => {
     const now = world.get(deployments, id)?.row.stage;
-    const noted = (theCluster(world)?.row.featureLevel ?? 1) < 6 ? readings.map(belowLevel6) : readings;
+    const noted = featureLevelOf(world) < 6 ? readings.map(belowLevel6) : readings;
     return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings: noted })] : [] };
   }),
   JudgeDeployment.decidedBy((world, { id, stage: measured, stable, candidate }, { at }) => {

@@ -1,4 +1,4 @@
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -29,7 +29,7 @@ export const certificateRules = [
     ifWanted(world, id, events.CertificateChallenged.of(id, { challenge })),
   ),
   FailCertificate.decidedBy((world, { id, issuer, message, retryAfterMs }) => {
-    const pause = retryAfterMs !== undefined && (theCluster(world)?.row.featureLevel ?? 1) >= 6 ? { retryAfterMs } : {};
+    const pause = retryAfterMs !== undefined && featureLevelOf(world) >= 6 ? { retryAfterMs } : {};
     return ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message, ...pause }));
   }),
   RenewCertificate.decidedBy((world, { id }) => ifWanted(world, id, events.CertificateRenewalOrdered.of(id, {}))),

@@ -1,6 +1,6 @@
 /** What a cluster below feature level 6, an older agent or the built-in proxy cannot do is refused by name. */
 import { agents } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 
@@ -9,7 +9,7 @@ export const routingNeeds = { level6: "level6", haproxy: "haproxy" } as const;
 
 /** `what`: the keys or flags that need it. */
 export const clusterRefusal = (world: World, what: string): Rejection | undefined =>
-  (theCluster(world)?.row.featureLevel ?? 1) < 6
+  featureLevelOf(world) < 6
     ? reject(
         "feature_level",
         `this cluster is below feature level 6, so it cannot have ${what}`,

@@ -1,6 +1,6 @@
 /** Asking for a fence, confirming it and cancelling it. */
 import { agents, isGone } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
 import { isNode, levelsOf } from "../levels/state.ts";
 import { reject } from "../../kernel/command.ts";
@@ -64,7 +64,7 @@ export const fenceRules = [
 /** Something may run on there, which a proof by the lease says nothing of. */
 const outlastsProof = (world: World, node: string): boolean =>
   world.get(fences, node)?.row.proof?.by === "lease" &&
-  (theCluster(world)?.row.featureLevel ?? 1) >= 6 &&
+  featureLevelOf(world) >= 6 &&
   (runningOn(world, node).length > 0 || (world.get(agents, node)?.row.report?.state.strays.length ?? 0) > 0);
 
 /** A proof by the lease does not end these. */

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { arePortsHeld } from "../../cluster/agent/horizon.ts";
 import { agents, portHoldsLevel } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { Stored, World } from "../../kernel/world.ts";
@@ -80,7 +80,7 @@ function causeOf(world: World, { id, row: { spec } }: Stored<WorkloadRow>, { nod
 }
 
 function tooOld(world: World, node: string): Cause | null {
-  if ((theCluster(world)?.row.featureLevel ?? 1) < portHoldsLevel)
+  if (featureLevelOf(world) < portHoldsLevel)
     return { why: "the cluster is not finalized at 0.6.0", next: "aether cluster upgrade --finalize" };
   return (world.get(agents, node)?.row.report?.state.level ?? 0) < portHoldsLevel
     ? { why: "its agent is older than 0.6.0", next: `upgrade the agent of ${node}` }

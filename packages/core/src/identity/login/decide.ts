@@ -1,5 +1,5 @@
 /** The rules of the provider and of logins. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -21,7 +21,7 @@ export const oidcRules = [
   SetOidcProvider.decidedBy((world, { id, provider }, context) => {
     const refused = actorRefusal(world, context) ?? loginActorRefusal(context, "change the provider");
     if (refused !== null) return refused;
-    if (provider.clientSecret !== undefined && (theCluster(world)?.row.featureLevel ?? 1) < 6)
+    if (provider.clientSecret !== undefined && featureLevelOf(world) < 6)
       return reject("feature_level", "a client secret needs feature level 6", "see: aether cluster upgrade --help");
     const missing = provider.grants.find(
       ({ tenant }) => tenant !== undefined && world.get(tenants, tenant) === undefined,

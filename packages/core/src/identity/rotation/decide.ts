@@ -1,7 +1,7 @@
 /** The rules of a rotation: it advances on receipts alone. */
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { takeBudget } from "../../cluster/disruption/state.ts";
-import { reject, type DecideContext, type Decision } from "../../kernel/command.ts";
+import { reject, nothing, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { loginActorRefusal } from "../operator/decide.ts";
 import { OperatorRevoked } from "../operator/events.ts";
@@ -12,7 +12,6 @@ import { awaitsBudget, holdersOf, isHeld } from "./holders.ts";
 import { hasReceipt, isBeyondReach, lastRotation, overlapUntil, runningRotation } from "./state.ts";
 import { rotationTransitions } from "./transitions.ts";
 
-const nothing: Decision = { events: [] };
 /** In one entry. */
 const revokedMax = 1_000;
 /** Members close their connections 2 s into that phase. One that holds it up for longer may need a restart. */

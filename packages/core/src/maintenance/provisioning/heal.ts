@@ -1,5 +1,5 @@
 /** Which lost member gets a new machine next. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
 import { healingStepOf } from "../../fencing/fence/healing.ts";
 import { FenceRequested } from "../../fencing/fence/events.ts";
@@ -16,7 +16,7 @@ export const lostSince = ({ at }: Stored, row: InstanceRow | undefined, leadingS
   Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
 
 /** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
-export const healsByFence = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= FenceRequested.level;
+export const healsByFence = (world: World): boolean => featureLevelOf(world) >= FenceRequested.level;
 
 export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean =>
   !left && (duty === "joining" || duty === "on-duty");

@@ -1,5 +1,5 @@
 import { agents, standingOf } from "../../cluster/agent/state.ts";
-import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolAmong, selectingPools } from "../../workloads/pool/state.ts";
@@ -7,8 +7,6 @@ import { AdvanceReboot, CancelReboot, rebootNodesMax, ReportNodeReboot, RequestR
 import { NodeRebootAccepted, NodeRebootPlanned, RebootRequested } from "./events.ts";
 import { nodeReboots, reboots } from "./state.ts";
 import { answerMs, fail, obstacleOf, stepsOf, stop } from "./steps.ts";
-
-const nothing: Decision = { events: [] };
 
 export const noSuchReboot = (id: string): Rejection => reject("not_found", `there is no reboot ${id}`, "see: aether reboot list");
 

@@ -1,5 +1,5 @@
 /** All changes of a plan are one entry. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { declarationEvents } from "../objects/events.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -10,7 +10,7 @@ import { ApplyFleet } from "./commands.ts";
 import { planFleet, type Change } from "./plan.ts";
 
 export const levelRefusal = (world: World): Rejection | null =>
-  (theCluster(world)?.row.featureLevel ?? 1) < declarationEvents.networks.declared.level
+  featureLevelOf(world) < declarationEvents.networks.declared.level
     ? reject(
         "feature_level",
         "fleet files need feature level 5, and this cluster is below it",

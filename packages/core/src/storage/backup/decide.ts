@@ -2,7 +2,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
-import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
@@ -28,7 +28,6 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import { cancellation, jobId, jobsOf, request, reviewVolume } from "./review.ts";
 import { declarationOf, needsData, policyOf, snapshotsOf } from "./target.ts";
 
-const nothing: Decision = { events: [] };
 const openMax = 16;
 /** The rest is for those of the schedule. */
 const ownSnapshotsMax = snapshotsMax / 2;

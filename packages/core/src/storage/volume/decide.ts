@@ -15,7 +15,7 @@ import { scoreOf } from "../../workloads/bid/score.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
@@ -34,8 +34,6 @@ import { isResponding, lossOf, promotionRefusal, userOfVolume } from "../../work
 import { rivalOf } from "../../workloads/scheduler/volume-rival.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
-
-const nothing: Decision = { events: [] };
 
 const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
 

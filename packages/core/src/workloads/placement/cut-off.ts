@@ -3,7 +3,7 @@
  * members cannot disagree on it, whatever changes while they are apart.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { levelsOf } from "../../fencing/levels/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { poolOf, rulesOf } from "../pool/state.ts";
@@ -14,8 +14,7 @@ import { placements, type PlacementRow } from "./state.ts";
 /** For a new placement on a node. Undefined when it is no singleton, stays, or stops as it did before feature level 6. */
 export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (node: string) => WhenCutOff | undefined {
   const { type, template } = workload.row.spec;
-  if (!isSingleton(workload.row.spec) || template.stay === true || (theCluster(world)?.row.featureLevel ?? 1) < 6)
-    return () => undefined;
+  if (!isSingleton(workload.row.spec) || template.stay === true || featureLevelOf(world) < 6) return () => undefined;
   const stop = predatesChoice(world, workload) ? undefined : "stop";
   return (node) => {
     if (template.whenCutOff !== undefined) return template.whenCutOff;

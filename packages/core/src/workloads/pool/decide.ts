@@ -1,4 +1,4 @@
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { RemovePool, SetPool } from "./commands.ts";
@@ -9,7 +9,7 @@ const poolsMax = 100;
 
 export const poolRules = [
   SetPool.decidedBy((world, { id, pool: { whenCutOff = "auto", ...rules } }) => {
-    if (whenCutOff !== "auto" && (theCluster(world)?.row.featureLevel ?? 1) < 6)
+    if (whenCutOff !== "auto" && featureLevelOf(world) < 6)
       return reject("feature_level", "when_cut_off needs feature level 6", "see: aether cluster upgrade --help");
     const pool = whenCutOff === "auto" ? rules : { ...rules, whenCutOff };
     const row = world.get(pools, id)?.row;

@@ -5,7 +5,7 @@
  * Invariants: a volume has one writer at a time, and stays with its tenant. A spec never shrinks it or changes its driver or location,
  * which would lose its data. It is not deleted while an instance reads it.
  */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -28,13 +28,12 @@ export interface Claimant {
   readonly spec: WorkloadSpec;
 }
 
-const levelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
 const tooOld = (what: string): Rejection =>
   reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
 
 /** Why the spec cannot be declared, or null. */
 export function volumesRefusal(world: World, workload: string, { tenant, template }: WorkloadSpec): Rejection | null {
-  if (hasLevel4Volumes(template) && levelOf(world) < 4) return tooOld("these settings of volumes");
+  if (hasLevel4Volumes(template) && featureLevelOf(world) < 4) return tooOld("these settings of volumes");
   for (const name of new Set([workload, ...template.volumes.map(({ from = workload }) => from.split(".", 1).join())])) {
     const [other, named] = [world.get(workloads, name)?.row.spec, world.by(volumes, "name", name)];
     if ((other !== undefined && other.tenant !== tenant) || named.some(({ row }) => row.tenant !== (tenant ?? null)))
@@ -54,7 +53,7 @@ function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | 
   if (mismatch !== null) return reject("conflict", mismatch, isReader(entry) ? "name the same driver and location" : hint);
   if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
   if (entry.sizeBytes < row.sizeBytes) return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
-  return levelOf(world) < 4 ? tooOld("volumes that grow") : null;
+  return featureLevelOf(world) < 4 ? tooOld("volumes that grow") : null;
 }
 
 function storageMismatch({ id, row }: Volume, { driver, location }: Entry): string | null {
@@ -128,7 +127,8 @@ export function* claimEvents(world: World, { workload, slot, spec }: Claimant, n
     else if (isShared(driver) && row.node !== node) yield events.VolumeMoved.of(id, { node });
     if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
       yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
-    if (row !== undefined && sizeBytes > row.sizeBytes && levelOf(world) >= 4) yield events.VolumeGrown.of(id, { sizeBytes });
+    if (row !== undefined && sizeBytes > row.sizeBytes && featureLevelOf(world) >= 4)
+      yield events.VolumeGrown.of(id, { sizeBytes });
     if ((row?.workload ?? workloadOf(id)) !== workload) yield events.VolumeAdopted.of(id, { workload });
   }
 }

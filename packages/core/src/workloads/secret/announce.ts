@@ -1,6 +1,6 @@
 /** What a changed secret does to the workloads that name it. */
 import { agents } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";
@@ -18,7 +18,7 @@ const eventsMax = 1_000;
 
 /** A member of 0.3.0 must never meet the field. */
 export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec): Rejection | null {
-  const level = theCluster(world)?.row.featureLevel ?? 1;
+  const level = featureLevelOf(world);
   if (onSecretChange === undefined || level >= SecretAnnounced.level) return null;
   const hint = "once every member runs the new version: aether cluster upgrade --finalize";
   return reject(

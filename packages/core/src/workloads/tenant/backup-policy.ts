@@ -1,5 +1,5 @@
 /** Who may declare which backup policy. */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
@@ -15,7 +15,7 @@ import { VolumeJobRequested } from "../../storage/job/events.ts";
 export function backupPolicyRefusal(world: World, actor: Identity, id: string, { backup }: WorkloadSpec): Rejection | null {
   if (backup === undefined) return null;
   const { level } = VolumeJobRequested;
-  if ((theCluster(world)?.row.featureLevel ?? 1) < level)
+  if (featureLevelOf(world) < level)
     return reject("feature_level", `[backup] needs feature level ${level}`, "see: aether cluster upgrade --help");
   if (tenantOf(actor) === undefined) return null;
   // A hook is a shell, also in an instance that still runs what an operator has declared.

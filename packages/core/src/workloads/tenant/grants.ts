@@ -1,5 +1,5 @@
 /** Host names, ports and `stay` are granted by a tenant's policy, since the cluster has each only once (docs/internals/workloads/tenancy.md). */
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
@@ -94,7 +94,7 @@ function refusal(world: World, tenant: string, claims: readonly Claim[], held: r
   );
 }
 
-const isInForce = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= grantsLevel;
+const isInForce = (world: World): boolean => featureLevelOf(world) >= grantsLevel;
 
 /** Unlike a route's, a grant's star stands for any number of labels. */
 const covers = (grant: string, host: string): boolean =>

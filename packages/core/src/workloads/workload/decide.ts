@@ -2,10 +2,10 @@
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { underPolicies } from "./policies.ts";
-import { reject, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Command, type Decide, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -33,7 +33,6 @@ import { planOf } from "../scheduler/plan.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 
-const nothing: Decision = { events: [] };
 const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
 const stepsMax = 1_000;
@@ -161,7 +160,7 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
 }
 
 function levelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
-  const level = theCluster(world)?.row.featureLevel ?? 1;
+  const level = featureLevelOf(world);
   const refuse = (needs: string): Rejection =>
     reject("feature_level", `${needs}, and this cluster is below it`, "see: aether cluster upgrade --help");
   const keys = level < 6 ? level6Keys(spec) : [];
