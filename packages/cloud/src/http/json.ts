@@ -1,6 +1,7 @@
 /** JSON bodies. An answer that is no JSON was cut on its way; one that is JSON of another shape is the vendor's word against ours. */
 import { isFailure } from "effect/Result";
 import * as Schema from "effect/Schema";
+import { parseJson as parseText } from "@aether/core/internal/kernel/json";
 import type { Reading } from "./api-client.ts";
 import type { HttpResponse } from "./transport.ts";
 
@@ -10,13 +11,7 @@ export const jsonBody = (value: unknown) => ({
 });
 
 /** The body parsed, or undefined when it is no JSON. */
-export function parseJson(response: HttpResponse): unknown {
-  try {
-    return JSON.parse(Buffer.from(response.body).toString("utf8"));
-  } catch {
-    return undefined;
-  }
-}
+export const parseJson = (response: HttpResponse): unknown => parseText(Buffer.from(response.body).toString("utf8"));
 
 /** Fields that the schema does not name are ignored: vendors add some every month. */
 export function jsonReader<S extends Schema.ConstraintDecoder<unknown>>(schema: S, parse = parseJson) {

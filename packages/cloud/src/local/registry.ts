@@ -1,6 +1,7 @@
 /** The local provider's memory: one small file for each instance, written before the act that it announces. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import type { Labels } from "../contract/provider.ts";
 import { listFolder, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
 import type { ProcessId } from "./process-table.ts";
@@ -69,14 +70,6 @@ export async function readRecords(dir: string): Promise<readonly InstanceRecord[
     if (record !== null) all.push(record);
   }
   return all;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 function isRecord(value: unknown): value is InstanceRecord {

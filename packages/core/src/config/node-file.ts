@@ -1,21 +1,19 @@
 /** The daemon's configuration: JSON from `aetherd --config FILE` or the environment AETHER_NODE_CONFIG. */
-import * as Effect from "effect/Effect";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import { faultsOf } from "../kernel/define.ts";
-import { Address, between, ClusterId, ClusterName, MemberId, NodeName } from "../kernel/fields.ts";
+import { Address, between, ClusterId, ClusterName, matching, MemberId, NodeName } from "../kernel/fields.ts";
+import { parseJson } from "../kernel/json.ts";
 import { backupDefaults, backupRanges, remoteCaGrammar, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
+import { orDefault } from "./key-doc.ts";
 import { keepDefault, keepRange, raftDefaults, raftRanges, timingFault } from "./raft-timing.ts";
 
 const PeerAddress = Schema.Struct({ name: NodeName, member: MemberId, address: Address });
 const seedsMax = 64;
 
-const matching = (pattern: RegExp, expected: string) => Schema.String.check(Schema.isPattern(pattern, { expected }));
 const Pem = matching(/^(?:file:.+|-----BEGIN [\s\S]+)$/, 'PEM text, or "file:" and the path of a PEM file');
 const Path = matching(/^[^\0]{1,4096}$/, "a path");
 const Host = matching(/^[^\s/]{1,253}$/, "an IP address or a host name to listen on");
-const orDefault = <S extends Schema.Top>(schema: S, value: S["Encoded"]) =>
-  schema.pipe(Schema.withDecodingDefaultKey(Effect.succeed(value)));
 const ranged = ([low, high]: readonly [number, number], value: number) => orDefault(between(low, high), value);
 
 const Raft = Schema.Struct({
@@ -78,12 +76,8 @@ const decode = Schema.decodeUnknownResult(NodeFile, { errors: "all", onExcessPro
 
 /** All faults at once, each naming its field and what is expected there. No value is repeated: one of them is a private key. */
 export function parseNodeFile(text: string): NodeFileParsed {
-  let input: unknown;
-  try {
-    input = JSON.parse(text);
-  } catch {
-    return { errors: ["the text is not JSON"] };
-  }
+  const input = parseJson(text);
+  if (input === undefined) return { errors: ["the text is not JSON"] };
   const result = decode(input);
   return Result.isSuccess(result) ? { ok: result.success } : { errors: faultsOf(result.failure.issue) };
 }

@@ -2,6 +2,7 @@
  * `${env:NAME}` and `${secrets:path@version#field}` in configuration values: found and replaced on the parsed tree, so that no value can
  * change the text's structure and a comment is only a comment. `$${` is a plain `${`. What is put in is not looked at again.
  */
+import { parseJson } from "../kernel/json.ts";
 
 export interface ReferenceSources {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -131,12 +132,8 @@ function keptHere({ path, field }: SecretReference, sources: ReferenceSources): 
 
 /** A text, or a number or truth as text, at a dotted path in JSON. */
 function fieldOf(text: string, field: string): string | null {
-  let at: unknown;
-  try {
-    at = JSON.parse(text);
-  } catch {
-    return null;
-  }
+  let at = parseJson(text);
+  if (at === undefined) return null;
   for (const name of field.split(".")) {
     if (typeof at !== "object" || at === null || !Object.hasOwn(at, name)) return null;
     at = (at as Record<string, unknown>)[name];

@@ -3,6 +3,7 @@ import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { chmod, readdir, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { ifMissing } from "@aether/cloud/internal/local/durable-file";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { AgentFault, type AgentDisk } from "./host.ts";
 import { makeKey } from "./link/keys.ts";
@@ -90,12 +91,11 @@ export class AgentFolder {
   async read<T>(file: string): Promise<T | null> {
     const text = await this.#text(file);
     if (text === null) return null;
-    let stored: { readonly format?: unknown; readonly sha256?: unknown; readonly content?: T } | null;
-    try {
-      stored = JSON.parse(text) as typeof stored;
-    } catch {
-      throw this.#damaged(file, "it is not JSON");
-    }
+    const stored = parseJson(text) as
+      | { readonly format?: unknown; readonly sha256?: unknown; readonly content?: T }
+      | null
+      | undefined;
+    if (stored === undefined) throw this.#damaged(file, "it is not JSON");
     if (typeof stored?.format === "number" && stored.format > format) {
       const message = `${join(this.path, file)} has format ${stored.format}, and this release reads format ${format}`;
       throw new AgentFault("configuration", message, "install the newer release that wrote it");

@@ -1,5 +1,6 @@
 /** The image's settings, and the check that this process runs in the image: docs/internals/metal/installer.md. */
 import { parseToken, type Token } from "@aether/core/internal/cluster/agent-protocol/token";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { parseIp } from "@aether/core/internal/metal/hardware/ip";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
@@ -73,10 +74,4 @@ export function withAccess(settings: Settings, text: string | null): Settings {
   };
 }
 
-function fieldsOf(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
-}
+const fieldsOf = (text: string): Readonly<Record<string, unknown>> => ({ ...(parseJson(text) as object) });

@@ -1,7 +1,7 @@
 /** A node without a number asks to join, as a daemon without a data folder does, until it is given one. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Place } from "@aether/node/internal/cluster/member/join";
-import type { PeerStatus } from "@aether/node/internal/cluster/member/peer-status";
+import { peerAddressesOf } from "@aether/node/internal/cluster/member/join";
 import type { PeerAddress } from "@aether/node/internal/cluster/member/peer-addresses";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, clusterName } from "../world/names.ts";
@@ -74,12 +74,6 @@ export function joinCluster(cluster: Cluster, node: SimNode, done: () => void): 
     node.format(member, null, known).then(begin, (error: unknown) => cluster.failed(error));
   };
   again();
-}
-
-/** Whom the one that has applied most knows of. */
-function peerAddressesOf(statuses: readonly PeerStatus[]): readonly PeerAddress[] {
-  const best = statuses.toSorted((a, b) => b.applied - a.applied)[0];
-  return (best?.nodes ?? []).flatMap(({ name, member, address }) => (address === null ? [] : [{ name, member, address }]));
 }
 
 /** Submits as an operator until the command is taken, at whoever leads by then. */

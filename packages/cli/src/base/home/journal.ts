@@ -7,6 +7,7 @@ import type { BackupSettings } from "@aether/core/internal/config/backup-setting
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { Provider } from "@aether/core/internal/kernel/grammar";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { exit, Failure } from "../terminal/failure.ts";
 
 /** The twelve steps, in order. Their names are what operators see. */
@@ -143,12 +144,7 @@ export interface Journal {
 export async function readJournal(path: string): Promise<Journal | null> {
   const text = await readIfThere(path);
   if (text === null) return null;
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    value = null;
-  }
+  const value = parseJson(text);
   if (isJournal(value)) return value;
   throw new Failure(
     exit.failed,

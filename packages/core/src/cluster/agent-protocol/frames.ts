@@ -1,9 +1,9 @@
-import { isRecord } from "../../kernel/json.ts";
-
 /**
  * What an agent and a member say to each other: one table for each direction gives type and parser. They are plain checks and no Schema,
  * because every heartbeat passes here and an agent does not load Effect.
  */
+import { isRecord, parseJson } from "../../kernel/json.ts";
+
 type Check<T> = (value: unknown) => value is T;
 type Fields = Readonly<Record<string, Check<unknown>>>;
 type ValueOf<C> = C extends Check<infer T> ? T : never;
@@ -82,12 +82,7 @@ export const receiptsMax = 100;
 function parserOf<T extends Readonly<Record<string, Fields>>>(kinds: T): (frame: string) => FrameIn<T> | "unknown" | "malformed" {
   const checks = new Map(Object.entries(kinds).map(([kind, fields]) => [kind, struct(fields)]));
   return (frame) => {
-    let value: unknown;
-    try {
-      value = JSON.parse(frame);
-    } catch {
-      return "malformed";
-    }
+    const value = parseJson(frame);
     if (!isRecord(value) || !text(value["t"])) return "malformed";
     const check = checks.get(value["t"]);
     if (check === undefined) return "unknown";

@@ -1,6 +1,6 @@
 /** `manifest.json` of a commit: of which cluster and log position it is, in which versions it was written, and a hash over all that is wanted. */
 import { canonicalJson } from "../../kernel/canonical-json.ts";
-import { isRecord } from "../../kernel/json.ts";
+import { isCount, isRecord } from "../../kernel/json.ts";
 import { BackupFault } from "./thing-files.ts";
 
 export const manifestPath = "manifest.json";
@@ -48,19 +48,18 @@ export function parseManifest(text: string): Manifest {
   return parsed as Manifest;
 }
 
-const whole = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 const hex = (digits: number) => (value: unknown) =>
   typeof value === "string" && value.length === digits && /^[0-9a-f]+$/.test(value);
-const wholes = (value: unknown): boolean => isRecord(value) && Object.values(value).every(whole);
+const wholes = (value: unknown): boolean => isRecord(value) && Object.values(value).every(isCount);
 
 const checks: Readonly<Record<keyof Manifest, (value: unknown) => boolean>> = {
   format: (value) => value === manifestFormat,
   cluster: (value) =>
     isRecord(value) && hex(32)(value["id"]) && typeof value["name"] === "string" && Object.keys(value).length === 2,
-  level: whole,
-  index: whole,
-  term: whole,
-  at: whole,
+  level: isCount,
+  index: isCount,
+  term: isCount,
+  at: isCount,
   chain: hex(64),
   counts: wholes,
   facets: wholes,

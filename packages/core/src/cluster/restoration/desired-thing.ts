@@ -1,6 +1,6 @@
 /** What a command asks to be restored, before it is looked at whether that is a wanted state of its noun. */
 import { jsonBytesMax } from "../../kernel/fields.ts";
-import { jsonFault } from "../../kernel/json.ts";
+import { isCount, jsonFault } from "../../kernel/json.ts";
 import { idCharsMax, nounCharsMax, partThingsMax } from "./events.ts";
 import type { ChangingThing } from "./planned-world.ts";
 
@@ -38,4 +38,3 @@ function thingFault(thing: unknown): string | null {
 }
 
 const isText = (value: unknown, charsMax: number): boolean => typeof value === "string" && value.length <= charsMax;
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;

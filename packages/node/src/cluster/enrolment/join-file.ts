@@ -5,6 +5,7 @@ import { make as redact, value as reveal, type Redacted } from "effect/Redacted"
 import * as Schema from "effect/Schema";
 import { faultsOf } from "@aether/core/internal/kernel/define";
 import { between, ClusterId, ClusterName, hex, NodeName } from "@aether/core/internal/kernel/fields";
+import { parseJson } from "@aether/core/internal/kernel/json";
 
 export interface JoinFile {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -48,12 +49,8 @@ export const joinFileText = (joinFile: JoinFile, version: JoinFileVersion = 2): 
 
 /** All faults at once; no value is repeated, since one of them is the join token. */
 export function parseJoinFile(text: string): { readonly ok: JoinFile } | { readonly errors: readonly string[] } {
-  let input: unknown;
-  try {
-    input = JSON.parse(text);
-  } catch {
-    return { errors: ["the text is not JSON"] };
-  }
+  const input = parseJson(text);
+  if (input === undefined) return { errors: ["the text is not JSON"] };
   const result = decode(input);
   if (!isSuccess(result)) return { errors: faultsOf(result.failure.issue) };
   const stored = result.success;

@@ -77,7 +77,8 @@ export async function askToJoin(o: JoinOptions): Promise<JoinAnswer> {
   return { v: "wait", why: `no seed took ${command.type}` };
 }
 
-function peerAddressesOf(statuses: readonly PeerStatus[]): readonly PeerAddress[] {
+/** Whom the one that has applied most knows of. */
+export function peerAddressesOf(statuses: readonly PeerStatus[]): readonly PeerAddress[] {
   const best = statuses.toSorted((a, b) => b.applied - a.applied)[0];
   return (best?.nodes ?? []).flatMap(({ name, member, address }) => (address === null ? [] : [{ name, member, address }]));
 }

@@ -4,6 +4,7 @@
  */
 import { timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import type { NodeId } from "@aether/raft/internal/types";
 
 /** Three connections per peer and direction, so that a large append never stands before a heartbeat, nor a snapshot before either. */
@@ -54,12 +55,7 @@ export const encodeHello = (h: Hello): string => JSON.stringify({ v: helloVersio
 /** Null when it is no greeting of this version. Never throws. */
 export function parseHello(data: Buffer): Hello | null {
   if (data.length > helloBytesMax) return null;
-  let raw: unknown;
-  try {
-    raw = JSON.parse(data.toString("utf8"));
-  } catch {
-    return null;
-  }
+  const raw = parseJson(data.toString("utf8"));
   if (typeof raw !== "object" || raw === null) return null;
   const { v, cluster, from, to, incarnation, build, features, address } = raw as Record<string, unknown>;
   if (v !== helloVersion || !isNodeId(from) || !isNodeId(to) || !isShortText(cluster) || !isShortText(build)) return null;

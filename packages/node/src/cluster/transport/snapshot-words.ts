@@ -6,6 +6,7 @@
  *   made it) · 20 crc32 of bytes 0–19 u32 · 24 data
  */
 import { crc32 } from "node:zlib";
+import { isCount, parseJson } from "@aether/core/internal/kernel/json";
 import type { Membership, SnapMeta, Term } from "@aether/raft/internal/types";
 import { ByteReader, ByteWriter } from "./byte-cursor.ts";
 
@@ -37,12 +38,7 @@ export const encodeWord = (word: SnapshotWord): string => JSON.stringify(word);
 /** Null when it is none. Never throws. */
 export function parseWord(data: Buffer): SnapshotWord | null {
   if (data.length > wordBytesMax) return null;
-  let raw: unknown;
-  try {
-    raw = JSON.parse(data.toString("utf8"));
-  } catch {
-    return null;
-  }
+  const raw = parseJson(data.toString("utf8"));
   if (!isRecord(raw) || !isCount(raw["stream"])) return null;
   const stream = raw["stream"];
   const { t, term, meta, resumeAt, offset, why } = raw;
@@ -80,7 +76,6 @@ export function decodeChunk(bytes: Buffer): Chunk | null {
 }
 
 const isRecord = (x: unknown): x is Record<string, unknown> => typeof x === "object" && x !== null;
-const isCount = (x: unknown): x is number => Number.isSafeInteger(x) && (x as number) >= 0;
 const isIdList = (x: unknown): boolean => Array.isArray(x) && x.length <= idsMax && x.every((id) => isCount(id) && id >= 1);
 
 function isSnapMeta(x: unknown): x is SnapMeta {

@@ -1,10 +1,10 @@
 /** Reads JSON of which only a few fields matter, and in which firmware may put null for anything. */
+import { isRecord } from "@aether/core/internal/kernel/json";
+
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-const isObject = (value: unknown): value is JsonObject => typeof value === "object" && value !== null && !Array.isArray(value);
-
 export const at = (value: unknown, ...path: readonly string[]): unknown =>
-  path.reduce((inner, key) => (isObject(inner) ? inner[key] : undefined), value);
+  path.reduce((inner, key) => (isRecord(inner) ? inner[key] : undefined), value);
 
 export function textAt(value: unknown, ...path: readonly string[]): string | undefined {
   const found = at(value, ...path);
@@ -18,5 +18,5 @@ export function listAt(value: unknown, ...path: readonly string[]): readonly unk
 
 export function objectAt(value: unknown, ...path: readonly string[]): JsonObject {
   const found = at(value, ...path);
-  return isObject(found) ? found : {};
+  return isRecord(found) ? found : {};
 }

@@ -3,6 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createZstdDecompress } from "node:zlib";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { espFiles, replaceFile } from "../../host/boot/esp.ts";
 import { fstab, mib, planLayout } from "../disk/layout.ts";
@@ -71,12 +72,8 @@ export async function aetherSystem(target: Target, file: SystemFile): Promise<Sy
 }
 
 function rootBytesOf(manifest: Buffer): number {
-  let fields: { readonly format?: unknown; readonly rootBytes?: unknown } | null;
-  try {
-    fields = JSON.parse(manifest.toString()) as typeof fields;
-  } catch {
-    throw malformed("its manifest is not JSON");
-  }
+  const fields = parseJson(manifest.toString()) as { readonly format?: unknown; readonly rootBytes?: unknown } | null | undefined;
+  if (fields === undefined) throw malformed("its manifest is not JSON");
   if (typeof fields?.format === "number" && fields.format > 1)
     throw new InstallFault(`the system has format ${fields.format}, and this installer reads format 1`, "boot a newer image");
   if (!Number.isSafeInteger(fields?.rootBytes) || Number(fields?.rootBytes) <= 0)

@@ -1,6 +1,7 @@
 /** How worn each drive is: eMMC by sysfs, NVMe, SATA and SAS by smartctl(8) from version 7 on. */
 import { join } from "node:path";
 import type { Wear } from "@aether/core/internal/cluster/agent/telemetry";
+import { parseJson } from "@aether/core/internal/kernel/json";
 import { namesIn, unknown, within } from "./reading.ts";
 import { fileSensor, type Sensor } from "./sensors.ts";
 
@@ -32,12 +33,8 @@ export function parseEmmc(lifeTime: string, preEol: string): Omit<Wear, "device"
 
 /** The attributes of SATA drives mean something else for each vendor, so they count only where smartctl interprets them. */
 export function parseSmart(output: string): Omit<Wear, "device"> {
-  let report: unknown;
-  try {
-    report = JSON.parse(output);
-  } catch {
-    return { usedPercent: unknown, failing: unknown };
-  }
+  const report = parseJson(output);
+  if (report === undefined) return { usedPercent: unknown, failing: unknown };
   const statistic = list(at(report, "ata_device_statistics", "pages"))
     .flatMap((page) => list(at(page, "table")))
     .find((row) => at(row, "name") === "Percentage Used Endurance Indicator");

@@ -1,8 +1,8 @@
 /** The folder `tasks` of an agent: docs/internals/workloads/runtimes.md. */
 import { existsSync } from "node:fs";
-import { mkdir, open, readdir, rm } from "node:fs/promises";
+import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { syncFolder, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import type { AgentFolder } from "../../folder.ts";
 import { AgentFault } from "../../host.ts";
 import { bootId } from "../runtime/processes.ts";
@@ -49,7 +49,7 @@ export class TaskStore {
   async save(record: TaskRecord): Promise<void> {
     await mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 });
     // The task's folder may be new.
-    const synced = open(this.path).then((parent) => parent.sync().finally(() => void parent.close()));
+    const synced = syncFolder(this.path);
     await Promise.all([this.#folder.save(join("tasks", record.id, recordName), record), synced]);
   }
 

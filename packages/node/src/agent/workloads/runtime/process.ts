@@ -1,6 +1,7 @@
 /** A program of the node, run in a working folder of its own. */
-import { access, chmod, chown, constants, copyFile, mkdir, open, stat, symlink } from "node:fs/promises";
+import { access, chmod, chown, constants, copyFile, mkdir, stat, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { syncFile } from "@aether/cloud/internal/local/durable-file";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
@@ -48,9 +49,9 @@ export class ProcessRuntime implements Runtime {
     // A copy, because the workload could change the cache through a link. It is made once, so it must survive a power cut.
     await putInWorkFolder(task, artifact.name, async (draft) => {
       await copyFile(task.artifacts[artifact.digest] ?? "", draft, constants.COPYFILE_FICLONE);
-      await sync(draft);
+      await syncFile(draft);
     });
-    await sync(workFolderOf(task));
+    await syncFile(workFolderOf(task));
   }
 
   async start(task: Task, inputs: Inputs): Promise<void> {
@@ -136,9 +137,4 @@ function programOf(task: Task, { environment }: Inputs, command: readonly string
   const name = isConfined(task) ? tenantUserName(task) : (task.account?.name ?? null);
   const own = { PATH: searchPath, LANG: "C.UTF-8", HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
   return { command, environment: { ...own, ...environment }, cwd: workFolderOf(task) };
-}
-
-async function sync(path: string): Promise<void> {
-  const file = await open(path);
-  await file.sync().finally(() => void file.close());
 }

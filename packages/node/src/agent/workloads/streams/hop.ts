@@ -1,6 +1,7 @@
 /** One websocket on a stream's way (docs/internals/cluster/streams.md). */
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { WebSocket } from "ws";
+import { parseJson } from "@aether/core/internal/kernel/json";
 
 export interface LogPosition {
   readonly file: string;
@@ -32,13 +33,7 @@ export function keepAlive(ws: WebSocket): WebSocket {
 }
 
 /** Only JSON's syntax is checked. */
-export function parseFrame(data: Buffer): unknown {
-  try {
-    return JSON.parse(data.toString());
-  } catch {
-    return null;
-  }
-}
+export const parseFrame = (data: Buffer): unknown => parseJson(data.toString()) ?? null;
 
 /** Null when none comes in time. */
 export function firstFrame(ws: WebSocket, withinMs: number): Promise<unknown> {
