@@ -217,6 +217,36 @@ const oneHttpClientRule = {
   },
 };
 
+/** How a copy of a shared function looks, what to use instead, and the files that may hold it: docs/internals/layers.md. */
+const sharedFunctions = [
+  [/(\w+) instanceof Error \? \1\.message : String\(\1\)/g, "errorText", ["kernel/text/error-text.ts"]],
+  [/(\w+) instanceof Error \? \1 : new Error\(String\(\1\)\)/g, "asError", ["kernel/text/error-text.ts"]],
+  [/\* 2 \*\* [a-z(]/g, "backoffMs", ["kernel/backoff.ts"]],
+  [/\brename(Sync)?\(`[^`]*\.(new|tmp)`/g, "writeAtomically", ["store/src/file-folder.ts"]],
+  [/\.replaceAll\("'", `'/g, "quoted", ["kernel/text/shell-quote.ts"]],
+  // socat prints bytes, and stty has no deadline.
+  [/\bexecFile\(/g, "runToEnd", ["host/run-to-end.ts", "network/neighbours.ts", "runtime/terminal.ts"]],
+];
+
+const noCopiesRule = {
+  create: (context) => ({
+    Program() {
+      const { filename, sourceCode } = context;
+      // raft imports nothing of ours.
+      if (isTest(filename) || [undefined, "raft"].includes(roomOf(filename))) return;
+      for (const [pattern, name, homes] of sharedFunctions) {
+        if (homes.some((home) => filename.endsWith(home))) continue;
+        for (const { index } of sourceCode.text.matchAll(pattern)) {
+          context.report({
+            loc: sourceCode.getLocFromIndex(index),
+            message: `use ${name}: see "Shared functions" in docs/internals/layers.md`,
+          });
+        }
+      }
+    },
+  }),
+};
+
 const deepEffectRule = {
   create(context) {
     if (isTest(context.filename) || roomOf(context.filename) === undefined) return {};
@@ -239,6 +269,7 @@ export default {
     "agent-apart": agentApartRule,
     "no-old-exports": noOldExportsRule,
     "one-http-client": oneHttpClientRule,
+    "no-copies": noCopiesRule,
     purity: purityRule,
     "deep-effect": deepEffectRule,
   },
