@@ -132,6 +132,8 @@ export const agentPortModule = defineModule({
     const { daemon, member, store, gateway, node, cluster, log, timers, addressOf, onRefused } = s;
     const { tls, clock, configuration } = daemon;
     const shared = { registry, store, gateway, node, log, timers, addressOf, onRefused, tls, clock };
+    // A later module with endpoints then fails at its start, instead of never being served.
+    Object.freeze(s.agentEndpoints);
     const agents = new AgentService({
       ...shared,
       ...s.agentEndpoints,

@@ -1,4 +1,9 @@
-/** The order `wipe`, and the wipes of an installation's other disks. */
+/**
+ * The order `wipe`, and the wipes of an installation's other disks.
+ *
+ * Invariant: only disks that the plan names are written, and each is identified again just before its wipe. Nothing is written before the
+ * cluster has accepted `begin`, and the receipt follows the last write.
+ */
 import { diskText } from "@aether/core/internal/metal/objects/disks";
 import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
 import type { Box } from "../host/boot/box.ts";

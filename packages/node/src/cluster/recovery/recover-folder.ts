@@ -1,6 +1,10 @@
 /**
- * `aether cluster recover`: a data folder goes on as the only member of a new cluster. The old folder is only read; everything new is made
- * in `<dataDir>/recovering/` and moved into place at the end, part by part, under the folder's lock. Killed anywhere, it is begun anew or finished.
+ * `aether cluster recover`: a data folder goes on as the only member of a new cluster. The old folder is only read; everything new is made in
+ * `<dataDir>/recovering/` and moved into place at the end, part by part, under the folder's lock. Killed anywhere, it is begun anew or
+ * finished.
+ *
+ * Invariant: no part of the old member is deleted: each is renamed into a `retired-` folder. The decision is written before the first part
+ * moves, and the identity moves last, so a mix of old and new parts never carries the new identity.
  */
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";

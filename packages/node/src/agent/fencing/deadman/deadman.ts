@@ -1,4 +1,10 @@
-/** The agent's side of the deadman: it passes leases on, and keeps one running while there are singletons. See docs/internals/fencing/leases.md. */
+/**
+ * The agent's side of the deadman: it passes leases on, and keeps one running while there are singletons. See
+ * docs/internals/fencing/leases.md.
+ *
+ * Invariant: a singleton that needs the lease starts only under a cover, and at most K after the lease's end it is dead or the watchdog is fed
+ * no more. The leader starts it elsewhere on that promise alone, so keeping it must not depend on the agent or the data disk.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Report } from "@aether/core/internal/cluster/agent/events";

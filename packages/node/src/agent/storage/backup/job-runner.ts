@@ -194,6 +194,10 @@ export class JobRunner {
     };
   }
 
+  /**
+   * Invariant: staged data replaces the volume only after the leader has ordered the swap, no task here has the volume, and the swap's epoch
+   * is claimed. The claim refuses an order that a later writer has overtaken.
+   */
   async #awaitSwap(signal: AbortSignal): Promise<void> {
     if (this.#order.swap === null) this.#set({ staged: true });
     while (this.#order.swap === null || this.#writer !== undefined) await once(this.#changes, "change", { signal });

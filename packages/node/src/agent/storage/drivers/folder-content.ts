@@ -65,6 +65,10 @@ export abstract class FolderContent implements VolumeContent {
   }
 }
 
+/**
+ * Invariant: the old data is discarded only when the new is complete and synced under the restored folder's name. That rename is the commit
+ * point: a crash before it leaves the volume as it was, and after it `finishRestore` completes the swap.
+ */
 async function replaceFolder(place: string, fill: (draft: string) => Promise<void>): Promise<void> {
   await finishRestore(place);
   await publish(place, restoredFolder(place), fill);

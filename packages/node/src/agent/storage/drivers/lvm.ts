@@ -119,6 +119,10 @@ export class LvmDriver implements DiskDriver {
     );
   }
 
+  /**
+   * Invariant: the volume is untouched until the draft is complete, synced and renamed. That rename is the commit point: after it
+   * `#finishRestore` completes the swap, also after a crash.
+   */
   async #restore(id: string, bytes: number, type: Disk["type"], fill: (draft: string) => Promise<void>): Promise<void> {
     const draft = draftOf(id);
     await this.#finishRestore(id);

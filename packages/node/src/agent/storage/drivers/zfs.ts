@@ -103,6 +103,10 @@ export class ZfsDriver implements DiskDriver {
     }
   }
 
+  /**
+   * Invariant: the volume is untouched until the draft is complete and renamed to `restored`. That rename is the commit point: after it
+   * `#finishRestore` completes the swap, also after a crash.
+   */
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const [dataset, draft] = [this.datasetOf(id), this.datasetOf(id, "draft")];
     await this.#finishRestore(id);

@@ -136,7 +136,12 @@ export class Replicator {
     });
   }
 
-  /** Undefined while a task has data that is not the primary's any more. */
+  /**
+   * Undefined while a task has data that is not the primary's any more.
+   *
+   * Invariant: data is set aside or replaced by a promotion only while no task of this node uses it. A promoted node drops its copy only when
+   * the view names it primary and the data is in place; a former replica only when the leader calls it superseded.
+   */
   async #arrange(id: string, { index, storage, holders, over, report }: Part): Promise<HolderReport | undefined> {
     const { node, dataDir } = this.#o;
     const [mirror, isReplica, { promoted }] = [await this.#mirrorOf(id, storage), holders.replica === node, holders];

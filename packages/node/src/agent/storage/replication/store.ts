@@ -69,6 +69,10 @@ export class ReplicaStore {
     return this.#keepOnly("new", chunksOf(listing));
   }
 
+  /**
+   * Invariant: `listing` always names one complete copy. New chunks are durable before the rename of the listing, and the old copy's chunks
+   * are deleted only after it, so a crash leaves the old copy or the new one.
+   */
   async commit(listing: Listing): Promise<void> {
     const needed = chunksOf(listing);
     await this.#keepOnly("new", needed);

@@ -9,7 +9,12 @@ import { bytesOf, chunkBytes, hole, type Entry, type FileEntry } from "./listing
 import { timeText } from "./mirror.ts";
 import { ReplicaStore } from "./store.ts";
 
-/** With its snapshots. */
+/**
+ * With its snapshots.
+ *
+ * Invariant: data that is no longer the primary's is renamed, never deleted. It may hold writes that no copy has, so only an operator removes
+ * it.
+ */
 export async function setAside(place: string): Promise<void> {
   if (existsSync(restoredFolder(place))) await finishRestore(place);
   if (!existsSync(place)) return;
@@ -19,7 +24,12 @@ export async function setAside(place: string): Promise<void> {
   await syncPath(dirname(place));
 }
 
-/** Once for the order of this index. The replica stays as it is. */
+/**
+ * Once for the order of this index. The replica stays as it is.
+ *
+ * Invariant: the volume's name never leads to a partial tree. The tree is built and synced under another name, what was there is set aside,
+ * and one rename swaps it in. After a crash at any step the order is repeated from the replica.
+ */
 export async function unpack(place: string, index: number, signal: AbortSignal): Promise<void> {
   const store = new ReplicaStore(place);
   const [tree, done] = [join(store.path, "tree"), join(store.path, `promoted-${index}`)];

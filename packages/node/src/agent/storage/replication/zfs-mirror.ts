@@ -94,6 +94,10 @@ export class ZfsMirror implements Mirror {
     await whenIdle("rename", replica, this.#named());
   }
 
+  /**
+   * Invariant: a former primary's dataset is renamed, never destroyed, because it may hold writes that no copy has. One that a promotion made,
+   * and that never became the primary, turns into the replica again.
+   */
   async setAside(): Promise<void> {
     if (await this.hasData()) {
       const isCopy = existsSync(replicaFolder(this.place)) && !(await this.#exists("replica"));
