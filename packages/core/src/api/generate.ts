@@ -1,33 +1,29 @@
 /** The committed texts that derive from the routes. routes.test.ts writes and checks them. */
-import { fillPath, type Route, type RouteGroup } from "../kernel/route.ts";
+import type { Route, RouteGroup } from "../kernel/route.ts";
 
-/** The source of client-paths.ts. */
-export const clientPathsSource = (groups: readonly RouteGroup[]): string =>
+/** The source of client-routes.ts. `typeOf` gives the TypeScript type of a group's declaration. */
+export const clientRoutesSource = (groups: readonly RouteGroup[], typeOf: (group: string) => string): string =>
   [
     "/**",
-    " * The path of each route, for clients that cannot wait for the schemas to load.",
+    " * The routes for clients that cannot wait for the schemas to load. STREAM: the answer is not one JSON document.",
     " * Made from the routes by routes.test.ts with AETHER_WRITE_DOCS=1; do not edit.",
     " */",
-    "const encode = encodeURIComponent;",
-    "",
-    "export const apiPaths = {",
+    "export const clientRoutes = {",
     ...groups.flatMap(({ name, routes }) => [
       `  ${name}: {`,
-      ...Object.entries(routes).map(([key, { path }]) => `    ${key}: ${pathSource(path)},`),
+      ...Object.entries(routes).map(([key, route]) => `    ${key}: "${isCall(route) ? route.method : "STREAM"} ${route.path}",`),
       "  },",
     ]),
     "} as const;",
     "",
+    "export interface DeclaredGroups {",
+    ...groups.map(({ name }) => `  ${name}: ${typeOf(name)};`),
+    "}",
+    "",
   ].join("\n");
 
-function pathSource(path: string): string {
-  const parameters: string[] = [];
-  const template = fillPath(path, (name) => {
-    parameters.push(`${name}: string`);
-    return `\${encode(${name})}`;
-  });
-  return parameters.length === 0 ? `"${path}"` : `(${parameters.join(", ")}) => \`${template}\``;
-}
+/** Whether the route answers with one JSON document, and so is an operation of the client. */
+export const isCall = ({ raw, success }: Route): boolean => success !== undefined && (raw ?? "application/json") === "application/json";
 
 /** The table in docs/reference/http-api.md. */
 export const routeTable = (routes: readonly Route[]): string =>

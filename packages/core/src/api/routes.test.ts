@@ -1,9 +1,9 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { roles } from "../kernel/event.ts";
 import type { Route } from "../kernel/route.ts";
 import { apiPaths } from "./client-paths.ts";
-import { clientPathsSource, routeTable } from "./generate.ts";
+import { clientRoutesSource, routeTable } from "./generate.ts";
 import { foldRest } from "./paths.ts";
 import { allRoutes, routeGroups } from "./routes.ts";
 
@@ -14,6 +14,21 @@ function overlap([a, ...restA]: readonly string[], [b, ...restB]: readonly strin
   if (a === undefined || b === undefined) return a === b;
   if (a.endsWith("...}") || b.endsWith("...}")) return true;
   return (a === b || a.startsWith("{") || b.startsWith("{")) && overlap(restA, restB);
+}
+
+const sources = globSync("../**/*routes.ts", { cwd: import.meta.dirname }).map((path) => ({
+  path: path.startsWith("../") ? path : `./${path}`,
+  text: readFileSync(new URL(path, import.meta.url), "utf8"),
+}));
+
+/** A group is an exported constant of a file *routes.ts, or what an exported function there returns. */
+function typeOfGroup(group: string): string {
+  for (const { path, text } of sources) {
+    const [, name, parameters] = new RegExp(`export const (\\w+) = (\\(.*=>\\s*)?routeGroup\\(\\s*"${group}"`).exec(text) ?? [];
+    const type = `typeof import("${path}").${name}`;
+    if (name !== undefined) return parameters === undefined ? type : `ReturnType<${type}>`;
+  }
+  throw new Error(`no file *routes.ts exports the group ${group}`);
 }
 
 describe("every route", () => {
@@ -42,7 +57,7 @@ describe("every route", () => {
 
 describe("what derives from the routes (rewrite it with AETHER_WRITE_DOCS=1)", () => {
   it.each<[string, (old: string) => string]>([
-    ["client-paths.ts", () => clientPathsSource(routeGroups)],
+    ["client-routes.ts", () => clientRoutesSource(routeGroups, typeOfGroup)],
     [
       "../../../../docs/reference/http-api.md",
       (old) => old.replace(/(?<=<!-- routes -->\n).*(?=<!-- \/routes -->)/s, () => `${routeTable(allRoutes)}\n`),

@@ -73,7 +73,7 @@ export function processShell(noColor: boolean): Shell {
   stdout.on("error", (error: NodeJS.ErrnoException) => {
     process.exit(error.code === "EPIPE" ? 0 : 1);
   });
-  const home = resolve((env["AETHER_HOME"] ?? "") === "" ? join(homedir(), ".aether") : homePath(env["AETHER_HOME"] ?? ""));
+  const home = homeOf(env);
   const wantsColor = !noColor && (env["NO_COLOR"] ?? "") === "" && env["TERM"] !== "dumb";
   return {
     begin: () => {
@@ -97,3 +97,7 @@ export function processShell(noColor: boolean): Shell {
     ask: (question) => askOn(stdin, stderr, question),
   };
 }
+
+/** Where contexts and clusters are kept. */
+export const homeOf = (env: Shell["env"]): string =>
+  resolve((env["AETHER_HOME"] ?? "") === "" ? join(homedir(), ".aether") : homePath(env["AETHER_HOME"] ?? ""));

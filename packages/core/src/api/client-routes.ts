@@ -1,0 +1,435 @@
+/**
+ * The routes for clients that cannot wait for the schemas to load. STREAM: the answer is not one JSON document.
+ * Made from the routes by routes.test.ts with AETHER_WRITE_DOCS=1; do not edit.
+ */
+export const clientRoutes = {
+  health: {
+    live: "GET /v1/health/live",
+    ready: "GET /v1/health/ready",
+    member: "GET /v1/member",
+  },
+  verdict: {
+    get: "GET /v1/verdict",
+  },
+  nodes: {
+    list: "GET /v1/nodes",
+    get: "GET /v1/nodes/{name}",
+    drain: "POST /v1/nodes/{name}/drain",
+    undrain: "POST /v1/nodes/{name}/undrain",
+    shutdown: "POST /v1/nodes/{name}/shutdown",
+  },
+  cluster: {
+    get: "GET /v1/cluster",
+    level: "GET /v1/feature-level",
+    scale: "POST /v1/cluster/scale",
+    bootstrap: "POST /v1/bootstrap",
+    command: "POST /v1/commands",
+  },
+  settings: {
+    list: "GET /v1/settings",
+    keys: "GET /v1/setting-keys",
+    get: "GET /v1/settings/{key...}",
+    put: "PUT /v1/settings/{key...}",
+    remove: "DELETE /v1/settings/{key...}",
+  },
+  backups: {
+    list: "GET /v1/backups",
+    trigger: "POST /v1/backups",
+    show: "GET /v1/backups/{commit}",
+    diff: "GET /v1/backups/{commit}/diff",
+    verify: "POST /v1/backups/verify",
+    plan: "POST /v1/backups/plan",
+    restore: "POST /v1/backups/restore",
+    push: "POST /v1/backups/push",
+    drill: "POST /v1/backups/drills",
+    restoration: "GET /v1/restorations/{id}",
+  },
+  repository: {
+    list: "STREAM /v1/backup/repository",
+    file: "STREAM /v1/backup/repository/{file}",
+  },
+  managedAgents: {
+    list: "GET /v1/managed-agents",
+  },
+  instances: {
+    list: "GET /v1/instances",
+  },
+  operators: {
+    list: "GET /v1/operators",
+    add: "POST /v1/operators",
+    revoke: "POST /v1/operators/{name}/revoke",
+    renew: "POST /v1/certificate/renew",
+  },
+  upgrades: {
+    show: "GET /v1/upgrade",
+    stage: "POST /v1/member/releases",
+    trial: "POST /v1/member/trial",
+    finalize: "POST /v1/upgrade/finalize",
+  },
+  bundles: {
+    upload: "PUT /v1/member/bundle",
+    download: "STREAM /v1/member/releases/{id}",
+  },
+  rotation: {
+    get: "GET /v1/rotation",
+    start: "POST /v1/rotation",
+    finish: "POST /v1/rotation/finish",
+    abort: "POST /v1/rotation/abort",
+    certificate: "POST /v1/rotation/certificate",
+    key: "POST /v1/rotation/key",
+  },
+  access: {
+    logs: "STREAM /v1/workloads/{name}/logs",
+    exec: "STREAM /v1/workloads/{name}/exec",
+    relay: "STREAM /v1/peer/streams/{name}",
+  },
+  agentTokens: {
+    list: "GET /v1/agent-tokens",
+    create: "POST /v1/agent-tokens",
+    revoke: "POST /v1/agent-tokens/{id}/revoke",
+  },
+  agents: {
+    label: "POST /v1/nodes/{name}/label",
+    revoke: "POST /v1/nodes/{name}/revoke",
+    log: "GET /v1/nodes/{name}/log",
+    telemetry: "GET /v1/telemetry",
+  },
+  agentPeers: {
+    heard: "POST /v1/peer/agents/heard",
+    ask: "POST /v1/peer/agents/ask",
+  },
+  generation: {
+    get: "GET /v1/generation",
+    settle: "POST /v1/generation/settle",
+  },
+  artifacts: {
+    list: "GET /v1/artifacts",
+    get: "GET /v1/artifacts/{reference}",
+    remove: "DELETE /v1/artifacts/{reference}",
+    copies: "GET /v1/artifacts/{digest}/copies",
+    onlyOn: "GET /v1/nodes/{name}/last-copies",
+    upload: "POST /v1/artifacts/{digest}/upload",
+    append: "PUT /v1/artifacts/{digest}/bytes",
+    download: "STREAM /v1/artifacts/{digest}/bytes",
+    held: "GET /v1/peer/artifacts",
+    hold: "POST /v1/peer/artifacts/{digest}",
+  },
+  pools: {
+    list: "GET /v1/pools",
+    get: "GET /v1/pools/{name}",
+    impact: "POST /v1/pools/{name}/impact",
+    set: "PUT /v1/pools/{name}",
+    remove: "DELETE /v1/pools/{name}",
+  },
+  declarations: {
+    all: "GET /v1/declarations",
+    plan: "POST /v1/declarations/plan",
+    apply: "PUT /v1/declarations",
+    list: "GET /v1/declarations/{kind}",
+    get: "GET /v1/declarations/{kind}/{name}",
+  },
+  imageTokens: {
+    list: "GET /v1/image-tokens",
+    create: "POST /v1/image-tokens",
+    revoke: "POST /v1/image-tokens/{id}/revoke",
+  },
+  machines: {
+    list: "GET /v1/machines",
+    get: "GET /v1/machines/{name}",
+    inventory: "GET /v1/machines/{name}/inventory",
+    explain: "GET /v1/machines/{name}/explain",
+    wipes: "GET /v1/machines/{name}/wipes",
+    approve: "POST /v1/machines/{name}/approve",
+    install: "POST /v1/machines/{name}/install",
+    reinstall: "POST /v1/machines/{name}/reinstall",
+    release: "POST /v1/machines/{name}/release",
+    retire: "POST /v1/machines/{name}/retire",
+    rescue: "POST /v1/machines/{name}/rescue",
+    fail: "POST /v1/machines/{name}/fail",
+    endRescue: "POST /v1/machines/{name}/end-rescue",
+    inspect: "POST /v1/machines/{name}/inspect",
+    cancel: "POST /v1/machines/{name}/cancel",
+    forget: "POST /v1/machines/{name}/forget",
+    adopt: "POST /v1/nodes/{name}/adopt",
+  },
+  tenants: {
+    list: "GET /v1/tenants",
+    get: "GET /v1/tenants/{name}",
+    set: "PUT /v1/tenants/{name}",
+    remove: "DELETE /v1/tenants/{name}",
+  },
+  workloads: {
+    list: "GET /v1/workloads",
+    states: "GET /v1/workload-states",
+    usage: "GET /v1/instance-usage",
+    get: "GET /v1/workloads/{name}",
+    declare: "PUT /v1/workloads/{name}",
+    stop: "POST /v1/workloads/{name}/stop",
+    start: "POST /v1/workloads/{name}/start",
+    restart: "POST /v1/workloads/{name}/restart",
+    recover: "POST /v1/workloads/{name}/recover",
+    remove: "POST /v1/workloads/{name}/remove",
+    onNode: "GET /v1/nodes/{name}/instances",
+    move: "POST /v1/placements/{id}/move",
+    volumes: "GET /v1/volumes",
+    promoteVolume: "POST /v1/volumes/{id}/promote",
+    chooseVolumeNode: "POST /v1/volumes/{id}/choose",
+    deleteVolume: "DELETE /v1/volumes/{id}",
+  },
+  volumeBackups: {
+    list: "GET /v1/volume-backups",
+    get: "GET /v1/volume-backups/{id}",
+    request: "POST /v1/volumes/{id}/jobs",
+    jobs: "GET /v1/volume-jobs",
+    job: "GET /v1/volume-jobs/{id}",
+    cancel: "POST /v1/volume-jobs/{id}/cancel",
+  },
+  power: {
+    status: "GET /v1/nodes/{name}/power",
+    set: "POST /v1/nodes/{name}/power",
+    boot: "POST /v1/nodes/{name}/power/boot",
+    request: "GET /v1/nodes/{name}/power/request",
+  },
+  machinePower: {
+    switch: "GET /v1/machines/{name}/switch",
+  },
+  reboots: {
+    list: "GET /v1/reboots",
+    get: "GET /v1/reboots/{id}",
+    request: "PUT /v1/reboots/{id}",
+    cancel: "POST /v1/reboots/{id}/cancel",
+  },
+  disruption: {
+    get: "GET /v1/disruption",
+    begin: "POST /v1/disruption",
+    end: "POST /v1/disruption/end",
+  },
+  chassis: {
+    list: "GET /v1/chassis",
+    get: "GET /v1/chassis/{name}",
+    set: "PUT /v1/chassis/{name}",
+    changeVlans: "POST /v1/chassis/{name}/vlans",
+    remove: "DELETE /v1/chassis/{name}",
+  },
+  fences: {
+    list: "GET /v1/fences",
+    get: "GET /v1/fences/{node}",
+    drill: "GET /v1/drills/quorum",
+    request: "POST /v1/fences/{node}",
+    confirm: "POST /v1/fences/{node}/confirm",
+    cancel: "POST /v1/fences/{node}/cancel",
+    lock: "POST /v1/fences/{node}/lock",
+    unlock: "POST /v1/fences/{node}/unlock",
+    levels: "GET /v1/fences/{node}/levels",
+    setLevels: "PUT /v1/fences/{node}/levels",
+  },
+  services: {
+    list: "GET /v1/services",
+    get: "GET /v1/services/{name}",
+  },
+  serviceFeeds: {
+    list: "GET /v1/service-feeds",
+    get: "GET /v1/service-feeds/{name}",
+    set: "PUT /v1/service-feeds/{name}",
+    remove: "DELETE /v1/service-feeds/{name}",
+  },
+  secrets: {
+    list: "GET /v1/secrets",
+    get: "GET /v1/secrets/{name...}",
+    set: "PUT /v1/secrets/{name...}",
+    remove: "DELETE /v1/secrets/{name...}",
+    reseal: "POST /v1/secrets",
+  },
+  secretStores: {
+    list: "GET /v1/secret-stores",
+    set: "PUT /v1/secret-stores/{name}",
+    remove: "DELETE /v1/secret-stores/{name}",
+    check: "POST /v1/secret-stores/{name}/check",
+  },
+  oidc: {
+    get: "GET /v1/oidc",
+    set: "PUT /v1/oidc",
+    remove: "DELETE /v1/oidc",
+    check: "POST /v1/oidc/check",
+  },
+  logins: {
+    list: "GET /v1/logins",
+    revoke: "POST /v1/logins/{id}/revoke",
+    logout: "POST /v1/logout",
+  },
+  otlp: {
+    get: "GET /v1/otlp",
+    set: "PUT /v1/otlp",
+    remove: "DELETE /v1/otlp",
+    check: "POST /v1/otlp/check",
+  },
+  entrances: {
+    list: "GET /v1/entrances",
+    open: "PUT /v1/entrances/{node}",
+    close: "DELETE /v1/entrances/{node}",
+  },
+  routings: {
+    list: "GET /v1/routings",
+  },
+  tls: {
+    list: "GET /v1/tls/certificates",
+    renew: "POST /v1/tls/certificates/{host}/renew",
+    setAcme: "PUT /v1/tls/acme",
+  },
+  applications: {
+    deploy: "PUT /v1/applications/{name}",
+    list: "GET /v1/app-services",
+    get: "GET /v1/app-services/{name}",
+    scale: "POST /v1/app-services/{name}/scale",
+    revert: "POST /v1/app-services/{name}/revert",
+    remove: "DELETE /v1/app-services/{name}",
+  },
+  scaling: {
+    get: "GET /v1/app-services/{name}/scaling",
+    model: "GET /v1/scaling-models/{digest}",
+    live: "GET /v1/peer/scaling/{name}",
+    histories: "POST /v1/peer/scaling-histories",
+  },
+  deployments: {
+    list: "GET /v1/deployments",
+    get: "GET /v1/deployments/{id}",
+    traffic: "GET /v1/deployments/{id}/traffic",
+    promote: "POST /v1/deployments/{id}/promote",
+    pause: "POST /v1/deployments/{id}/pause",
+    resume: "POST /v1/deployments/{id}/resume",
+    rollback: "POST /v1/deployments/{id}/rollback",
+    complete: "POST /v1/deployments/{id}/complete",
+  },
+  dashboard: {
+    link: "POST /v1/dashboard/links",
+    list: "GET /v1/dashboard/sessions",
+    revoke: "DELETE /v1/dashboard/sessions/{id}",
+    tunnel: "STREAM /v1/dashboard/tunnel",
+  },
+  alerts: {
+    list: "GET /v1/alerts",
+    get: "GET /v1/alerts/{id}",
+    history: "GET /v1/alert-history",
+    acknowledge: "POST /v1/alerts/{pattern}/ack",
+    silences: "GET /v1/silences",
+    silence: "PUT /v1/silences/{pattern}",
+    unsilence: "DELETE /v1/silences/{pattern}",
+  },
+  thresholds: {
+    list: "GET /v1/thresholds",
+    ofNode: "GET /v1/nodes/{name}/thresholds",
+    set: "PUT /v1/thresholds/{scope}/{key}",
+    unset: "DELETE /v1/thresholds/{scope}/{key}",
+  },
+  receivers: {
+    list: "GET /v1/receivers",
+    set: "PUT /v1/receivers/{name}",
+    remove: "DELETE /v1/receivers/{name}",
+    pause: "POST /v1/receivers/{name}/pause",
+    resume: "POST /v1/receivers/{name}/resume",
+    test: "POST /v1/receivers/{name}/test",
+  },
+  alertRules: {
+    list: "GET /v1/alert-rules",
+    set: "PUT /v1/alert-rules/{name}",
+    remove: "DELETE /v1/alert-rules/{name}",
+  },
+  rebalance: {
+    plan: "GET /v1/rebalance",
+  },
+  overview: {
+    get: "GET /v1/overview",
+    stream: "STREAM /v1/overview/stream",
+    moments: "GET /v1/moments",
+    search: "GET /v1/events/search",
+  },
+  telemetry: {
+    series: "GET /v1/nodes/{name}/series",
+    samples: "STREAM /v1/peer/samples",
+  },
+  log: {
+    history: "GET /v1/history/{noun}/{id...}",
+    auction: "GET /v1/auctions/{id}",
+    audit: "GET /v1/audit",
+  },
+  feeds: {
+    events: "STREAM /v1/events",
+    stream: "STREAM /v1/stream",
+  },
+  member: {
+    backupToken: "PUT /v1/member/backup-token",
+    restart: "POST /v1/member/restart",
+  },
+  diagnostics: {
+    log: "STREAM /v1/member/log",
+    metrics: "STREAM /metrics",
+    openapi: "STREAM /openapi.json",
+  },
+  peers: {
+    status: "STREAM /v1/peer/notes",
+    append: "STREAM /v1/peer/append",
+    control: "STREAM /v1/peer/control",
+    snapshot: "STREAM /v1/peer/snapshot",
+  },
+} as const;
+
+export interface DeclaredGroups {
+  health: typeof import("../api/member-routes.ts").healthRoutes;
+  verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
+  nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
+  cluster: typeof import("../cluster/cluster/routes.ts").clusterRoutes;
+  settings: typeof import("../cluster/setting/routes.ts").settingRoutes;
+  backups: typeof import("../cluster/backup-job/routes.ts").backupRoutes;
+  repository: typeof import("../cluster/backup-job/routes.ts").repositoryRoutes;
+  managedAgents: typeof import("../cluster/cloud-instance/managed-agent-routes.ts").managedAgentRoutes;
+  instances: typeof import("../cluster/cloud-instance-condition/routes.ts").fleetRoutes;
+  operators: typeof import("../identity/operator/routes.ts").operatorRoutes;
+  upgrades: typeof import("../cluster/upgrade/routes.ts").upgradeRoutes;
+  bundles: typeof import("../cluster/upgrade/routes.ts").bundleRoutes;
+  rotation: typeof import("../identity/rotation/routes.ts").rotationRoutes;
+  access: typeof import("../workloads/exec/routes.ts").accessRoutes;
+  agentTokens: typeof import("../cluster/agent-token/routes.ts").tokenRoutes;
+  agents: typeof import("../cluster/agent/routes.ts").agentNodeRoutes;
+  agentPeers: typeof import("../cluster/agent/routes.ts").agentRoutes;
+  generation: typeof import("../cluster/generation/routes.ts").generationRoutes;
+  artifacts: typeof import("../workloads/artifact/routes.ts").artifactRoutes;
+  pools: typeof import("../workloads/pool/routes.ts").poolRoutes;
+  declarations: typeof import("../metal/fleet-file/routes.ts").declarationRoutes;
+  imageTokens: typeof import("../metal/image-token/routes.ts").imageTokenRoutes;
+  machines: typeof import("../metal/machine/routes.ts").machineRoutes;
+  tenants: typeof import("../workloads/tenant/routes.ts").tenantRoutes;
+  workloads: typeof import("../workloads/workload/routes.ts").workloadRoutes;
+  volumeBackups: typeof import("../storage/backup/routes.ts").volumeBackupRoutes;
+  power: typeof import("../fencing/power/routes.ts").powerRoutes;
+  machinePower: typeof import("../metal/power/routes.ts").machinePowerRoutes;
+  reboots: typeof import("../maintenance/reboot/routes.ts").rebootRoutes;
+  disruption: typeof import("../maintenance/disruption/routes.ts").disruptionRoutes;
+  chassis: typeof import("../fencing/chassis/routes.ts").chassisRoutes;
+  fences: typeof import("../fencing/fence/routes.ts").fenceRoutes;
+  services: typeof import("../delivery/discovery/routes.ts").serviceRoutes;
+  serviceFeeds: typeof import("../delivery/discovery/routes.ts").feedRoutes;
+  secrets: typeof import("../workloads/secret/routes.ts").secretRoutes;
+  secretStores: typeof import("../workloads/secret-store/routes.ts").secretStoreRoutes;
+  oidc: typeof import("../identity/login/routes.ts").oidcRoutes;
+  logins: typeof import("../identity/login/routes.ts").loginRoutes;
+  otlp: typeof import("../monitoring/metrics-export/routes.ts").otlpRoutes;
+  entrances: typeof import("../delivery/ingress/routes.ts").entranceRoutes;
+  routings: typeof import("../delivery/routing/routes.ts").routingRoutes;
+  tls: typeof import("../delivery/certificate/routes.ts").tlsRoutes;
+  applications: typeof import("../delivery/application/routes.ts").applicationRoutes;
+  scaling: typeof import("../delivery/scaling/routes.ts").scalingRoutes;
+  deployments: typeof import("../delivery/application/routes.ts").deploymentRoutes;
+  dashboard: typeof import("../identity/dashboard-login/routes.ts").dashboardRoutes;
+  alerts: typeof import("../monitoring/alert/routes.ts").alertRoutes;
+  thresholds: typeof import("../monitoring/threshold/routes.ts").thresholdRoutes;
+  receivers: typeof import("../monitoring/receiver/routes.ts").receiverRoutes;
+  alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
+  rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
+  overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
+  telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
+  log: typeof import("../api/log-routes.ts").logRoutes;
+  feeds: typeof import("../api/log-routes.ts").feedRoutes;
+  member: typeof import("../api/member-routes.ts").memberRoutes;
+  diagnostics: typeof import("../api/member-routes.ts").diagnosticRoutes;
+  peers: typeof import("../api/peer-routes.ts").peerRoutes;
+}
