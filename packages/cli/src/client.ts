@@ -68,5 +68,8 @@ function accessIn(text: string, source: string): Found {
   const { endpoints, person, ca, cas, key } = parseAccess(text, source);
   const check = (): void => checkDates(person, ca, Date.now());
   check();
-  return { endpoints, credentials: { clusterId: person.clusterId, ca: cas, certificate: person.certificate.toString(), key, check } };
+  return {
+    endpoints,
+    credentials: { clusterId: person.clusterId, ca: cas, certificate: person.certificate.toString(), key, check },
+  };
 }

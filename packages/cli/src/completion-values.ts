@@ -1,8 +1,9 @@
 /** `aether __complete KIND [TYPED]`: the names that exist, one a line. Whatever goes wrong, it prints less and never fails: it runs on a TAB. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { eventCatalog } from "@aether/core/internal/catalog";
+import { clientOf } from "./base/context/client.ts";
 import { shortCommit } from "./base/repository/commit-text.ts";
-import type { Api, BackupsAnswer } from "./base/context/api.ts";
+import type { Api } from "./base/context/api.ts";
 import { connect } from "./base/context/connection.ts";
 import { readContexts } from "./base/context/contexts.ts";
 import { allItems, listItems, type ListRoute } from "./base/context/list-items.ts";
@@ -46,14 +47,13 @@ async function namesOf(kind: string, typed: string, call: Invocation, shell: She
     }
     if (kind === "workload") return await workloadNames(connection.api, typed);
     if (kind === "secret") {
-      type Listed = { readonly secrets: readonly { readonly name: string }[] };
-      const { secrets } = await connection.api.call<Listed>("GET", `${apiPaths.secrets.list}?consistency=stale`, options);
+      const { secrets } = await clientOf(connection.api).secrets.list({ query: { consistency: "stale" }, ...options });
       return secrets.map(({ name }) => name);
     }
     if (kind === "volume")
       return (await allItems(connection.api, volumesRoute, { ...options, prefix: typed, stale: true })).items.map(({ id }) => id);
     if (kind === "commit") {
-      const { backups } = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=50`, options);
+      const { backups } = await clientOf(connection.api).backups.list({ query: { limit: 50 }, ...options });
       return backups.map(({ commit }) => shortCommit(commit));
     }
     return await settingKeys(connection.api, typed);

@@ -398,7 +398,8 @@ export interface DeclaredGroups {
   imageTokens: typeof import("../metal/image-token/routes.ts").imageTokenRoutes;
   machines: typeof import("../metal/machine/routes.ts").machineRoutes;
   tenants: typeof import("../workloads/tenant/routes.ts").tenantRoutes;
-  workloads: typeof import("../workloads/workload/routes.ts").workloadRoutes;
+  workloads: typeof import("../storage/volume/routes.ts").volumeRoutes &
+    typeof import("../workloads/workload/routes.ts").workloadRoutes;
   volumeBackups: typeof import("../storage/backup/routes.ts").volumeBackupRoutes;
   power: typeof import("../fencing/power/routes.ts").powerRoutes;
   machinePower: typeof import("../metal/power/routes.ts").machinePowerRoutes;

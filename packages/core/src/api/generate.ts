@@ -23,7 +23,8 @@ export const clientRoutesSource = (groups: readonly RouteGroup[], typeOf: (group
   ].join("\n");
 
 /** Whether the route answers with one JSON document, and so is an operation of the client. */
-export const isCall = ({ raw, success }: Route): boolean => success !== undefined && (raw ?? "application/json") === "application/json";
+export const isCall = ({ raw, success }: Route): boolean =>
+  success !== undefined && (raw ?? "application/json") === "application/json";
 
 /** The table in docs/reference/http-api.md. */
 export const routeTable = (routes: readonly Route[]): string =>

@@ -1,12 +1,21 @@
 /** The client's operations, typed by the schemas of the routes. The installed package has the same written out: .ci/package/client-types.ts. */
 import type * as Schema from "effect/Schema";
-import type { Route } from "../kernel/route.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { Fields, Route } from "../kernel/route.ts";
 import type { ClientRoutes, PathArguments } from "./client-paths.ts";
 import type { DeclaredGroups } from "./client-routes.ts";
+import type { EntryAnswer, HistoryAnswer } from "./log-routes.ts";
+
+/** A route that declares no query is inferred to have any fields. */
+type QueryOf<Q extends Fields> = string extends keyof Q ? object : Schema.Struct.Type<Q>;
+
+/** The schema of an entry leaves its events open. */
+type WithEvents<E> = Omit<E, "events"> & { readonly events: readonly DomainEvent[] };
+type AnswerOf<A> = [A] extends [typeof HistoryAnswer.Type] ? Omit<A, "entries"> & { readonly entries: readonly WithEvents<Entry>[] } : A;
 
 type OperationOf<Line, Declared> =
   Declared extends Route<infer _P, infer Q, infer B, infer A>
-    ? { path: PathArguments<Line>; query: Schema.Struct.Type<Q>; body: B; answer: A }
+    ? { path: PathArguments<Line>; query: QueryOf<Q>; body: B; answer: AnswerOf<A> }
     : never;
 
 type OperationsOf<Lines, Declared> = {
@@ -15,5 +24,5 @@ type OperationsOf<Lines, Declared> = {
 
 export type Operations = { [G in keyof ClientRoutes]: OperationsOf<ClientRoutes[G], DeclaredGroups[G]["routes"]> };
 
-export type Entry = Operations["log"]["auction"]["answer"];
+export type Entry = typeof EntryAnswer.Type;
 export type { Reason } from "../kernel/command.ts";

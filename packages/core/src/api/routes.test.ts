@@ -21,14 +21,15 @@ const sources = globSync("../**/*routes.ts", { cwd: import.meta.dirname }).map((
   text: readFileSync(new URL(path, import.meta.url), "utf8"),
 }));
 
-/** A group is an exported constant of a file *routes.ts, or what an exported function there returns. */
+/** A group is made of the exported constants of files *routes.ts that have its name, or of what exported functions there return. */
 function typeOfGroup(group: string): string {
-  for (const { path, text } of sources) {
+  const parts = sources.flatMap(({ path, text }) => {
     const [, name, parameters] = new RegExp(`export const (\\w+) = (\\(.*=>\\s*)?routeGroup\\(\\s*"${group}"`).exec(text) ?? [];
     const type = `typeof import("${path}").${name}`;
-    if (name !== undefined) return parameters === undefined ? type : `ReturnType<${type}>`;
-  }
-  throw new Error(`no file *routes.ts exports the group ${group}`);
+    return name === undefined ? [] : parameters === undefined ? type : `ReturnType<${type}>`;
+  });
+  if (parts.length === 0) throw new Error(`no file *routes.ts exports the group ${group}`);
+  return parts.toSorted().join(" &\n    ");
 }
 
 describe("every route", () => {

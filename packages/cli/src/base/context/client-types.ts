@@ -11,13 +11,17 @@ export interface RequestOptions {
 }
 
 /** What may be left out may also be undefined. */
-type Loose<T> = { readonly [K in keyof T]: T[K] | (object extends Pick<T, K> ? undefined : never) };
+type Loose<T> = unknown extends T
+  ? T
+  : T extends Uint8Array
+    ? T
+    : { readonly [K in keyof T]: Loose<T[K]> | (object extends Pick<T, K> ? undefined : never) };
 
 type Options<Query, Body> = RequestOptions &
   (object extends Query ? { readonly query?: Loose<Query> } : { readonly query: Loose<Query> }) &
-  (undefined extends Body ? { readonly body?: Body } : { readonly body: Body });
+  (undefined extends Body ? { readonly body?: Body } : { readonly body: Loose<Body> });
 
-type Last<O> = object extends O ? [options?: O] : [options: O];
+type Last<O> = RequestOptions extends O ? [options?: O] : [options: O];
 
 type Call<O> = O extends { path: infer Path extends string[]; query: infer Query; body: infer Body; answer: infer A }
   ? (...request: [...Path, ...Last<Options<Query, Body>>]) => Promise<A>
@@ -27,7 +31,9 @@ type Call<O> = O extends { path: infer Path extends string[]; query: infer Query
 export type Calls = { readonly [G in keyof Operations]: { readonly [K in keyof Operations[G]]: Call<Operations[G][K]> } };
 
 /** `Answer<"nodes", "list">`. */
-export type Answer<G extends keyof Operations, K extends keyof Operations[G]> = Operations[G][K] extends { answer: infer A } ? A : never;
+export type Answer<G extends keyof Operations, K extends keyof Operations[G]> = Operations[G][K] extends { answer: infer A }
+  ? A
+  : never;
 
 export interface EventsOptions {
   /** The index of the first entry. */

@@ -1,4 +1,5 @@
 /** The typed calls over an {@link Api}: what the commands use, and what `@aether/cli/client` offers. */
+import { randomUUID } from "node:crypto";
 import { clientRoutes } from "@aether/core/internal/api/client-routes";
 import { fillPath } from "@aether/core/internal/kernel/route";
 import type { Api, CallOptions } from "./api.ts";
@@ -8,9 +9,14 @@ type Query = Readonly<Record<string, string | number | undefined>>;
 type Method = Parameters<Api["call"]>[0];
 
 export function withQuery(path: string, query: Query): string {
-  const given = Object.entries(query).flatMap(([key, value]): [string, string][] => (value === undefined ? [] : [[key, String(value)]]));
+  const given = Object.entries(query).flatMap(([key, value]): [string, string][] =>
+    value === undefined ? [] : [[key, String(value)]],
+  );
   return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
 }
+
+/** With a new idempotency key: one request, however often the connection breaks and whichever member is asked again. */
+export const once = <const O extends object = object>(options?: O) => ({ ...(options as O), idempotencyKey: randomUUID() });
 
 function bindCall(api: Pick<Api, "call">, line: string) {
   const [method, template] = line.split(" ") as [Method, string];

@@ -3,9 +3,8 @@ import { randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MovedAnswer } from "@aether/core/internal/identity/rotation/routes";
 import { caPin, casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
+import { clientOf } from "./client.ts";
 import type { Context } from "./contexts.ts";
 import { openHttpsApi, type Credentials } from "./https-api.ts";
 
@@ -48,7 +47,7 @@ async function follow(files: Files, credentials: Credentials, pins: readonly str
 async function move(files: Files, before: Credentials, pins: readonly string[], endpoint: string): Promise<void> {
   let now = before;
   if (!isUpToDate(now, pins)) {
-    const { ca, certificate } = await ask<typeof MovedAnswer.Type>(now, endpoint);
+    const { ca, certificate } = await ask(now, endpoint);
     if (ca !== now.ca) await writeDurably(files.ca, ca);
     if (certificate !== undefined) await writeDurably(files.certificate, certificate);
     now = { ...now, ca, certificate: certificate ?? now.certificate };
@@ -63,8 +62,10 @@ function isUpToDate({ ca, certificate }: Credentials, pins: readonly string[]): 
   return issuer !== undefined && caPin(issuer) === pins[0] && cas.map(caPin).toSorted().join() === pins.toSorted().join();
 }
 
-async function ask<A>(credentials: Credentials, endpoint: string): Promise<A> {
+async function ask(credentials: Credentials, endpoint: string) {
   const api = openHttpsApi([endpoint], credentials);
   const options = { idempotencyKey: randomUUID(), timeoutMs: askMs };
-  return api.call<A>("POST", apiPaths.rotation.certificate, options).finally(() => api.close());
+  return clientOf(api)
+    .rotation.certificate(options)
+    .finally(() => api.close());
 }

@@ -3,15 +3,15 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
+import { clientOf, once } from "./client.ts";
 import { personOf, readPerson, type Person } from "../pki/person.ts";
 import { Failure } from "../terminal/failure.ts";
 import { faultText } from "../terminal/machine-fault.ts";
 import { momentText } from "../terminal/moment.ts";
 import type { Shell } from "../terminal/shell.ts";
-import type { Api, CertificateAnswer } from "./api.ts";
+import type { Api } from "./api.ts";
 import type { Context } from "./contexts.ts";
 import { readCredentials } from "./credentials.ts";
 import { clusterFolder } from "../home/home.ts";
@@ -55,8 +55,8 @@ export async function recordCertificates(api: Api, people: readonly Person[], ti
   const { RecordCertificate } = await import("@aether/core/internal/identity/operator/commands");
   for (const { name, role, issue, until } of people) {
     const body = RecordCertificate.of(name, { role, issue, until });
-    await api
-      .call("POST", apiPaths.cluster.command, { body, idempotencyKey: randomUUID(), timeoutMs })
+    await clientOf(api)
+      .cluster.command(once({ body, timeoutMs }))
       .catch((error: unknown) => {
         if (!(error instanceof Failure && error.reason === "conflict")) throw error;
       });
@@ -84,7 +84,7 @@ async function askMember(context: Context, shell: Here): Promise<void> {
   if (own === null || loginIdOf(own.name) !== undefined || validityOf(own.certificate, Date.now()) !== "due") return;
   await withApi(context, async (api) => {
     const options = { idempotencyKey: randomUUID(), timeoutMs: askMs };
-    const { certificate } = await api.call<CertificateAnswer>("POST", apiPaths.operators.renew, options);
+    const { certificate } = await clientOf(api).operators.renew(options);
     if (personOf(certificate)?.until !== own.until) await save(context.certificate, certificate, shell);
   });
 }

@@ -1,13 +1,14 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Api, EntryAnswer, HistoryAnswer } from "../context/api.ts";
+import { clientOf } from "../context/client.ts";
+import type { Api, EntryAnswer } from "../context/api.ts";
 
 const pageEntries = 1_000;
 
 /** The last `count` entries about a thing, oldest first. */
 export async function newestEntries(api: Api, noun: string, id: string, count = pageEntries): Promise<readonly EntryAnswer[]> {
   for (let newest: readonly EntryAnswer[] = []; ;) {
-    const path = `${apiPaths.log.history(noun, id)}?limit=${pageEntries}&from=${(newest.at(-1)?.index ?? 0) + 1}`;
-    const { entries } = await api.call<HistoryAnswer>("GET", path);
+    const { entries } = await clientOf(api).log.history(noun, id, {
+      query: { limit: pageEntries, from: (newest.at(-1)?.index ?? 0) + 1 },
+    });
     newest = [...newest, ...entries].slice(-count);
     if (entries.length < pageEntries) return newest;
   }

@@ -1,21 +1,21 @@
 /** The budget for disruptions of members, for commands that show it or stop a member themselves. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
-import type { Api, Written } from "../context/api.ts";
+import { clientOf } from "../context/client.ts";
+import type { Api } from "../context/api.ts";
 import { orNull } from "../placement/read.ts";
 import { Failure } from "../terminal/failure.ts";
 
 /** Null also when no member answers, or it is of a release without the budget. */
 export const findDisruption = (api: Api, timeoutMs: number): Promise<DisruptionShown | null> =>
-  orNull(
-    api.call<{ disruption: DisruptionShown | null }>("GET", `${apiPaths.disruption.get}?consistency=stale`, { timeoutMs }),
-  ).then((answer) => answer?.disruption ?? null);
+  orNull(clientOf(api).disruption.get({ query: { consistency: "stale" }, timeoutMs })).then(
+    (answer) => answer?.disruption ?? null,
+  );
 
 /** Resolves with the function that gives the budget back. If that is never called, it is free after `forMs`. */
 export async function takeBudgetToReplace(api: Api, node: string, forMs: number): Promise<() => Promise<unknown>> {
   try {
-    const { index } = await api.call<Written>("POST", apiPaths.disruption.begin, { body: { purpose: "replace", node, forMs } });
-    return () => orNull(api.call("POST", apiPaths.disruption.end, { body: { index } }));
+    const { index } = await clientOf(api).disruption.begin({ body: { purpose: "replace", node, forMs } });
+    return () => orNull(clientOf(api).disruption.end({ body: { index } }));
   } catch (error) {
     // Members of earlier releases lack the route, and a cluster that is not finalized lacks the budget.
     if (error instanceof Failure && (error.reason === "not_found" || error.reason === "feature_level"))

@@ -3,12 +3,12 @@
  * another opinion is seen as such, and the picture is there even when none answers.
  */
 import type { Instance } from "@aether/cloud/internal/contract/provider";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AgentSummary } from "@aether/core/internal/maintenance/nodes/summary";
 import type { MemberRelease } from "@aether/core/internal/cluster/upgrade/release";
+import { clientOf } from "../context/client.ts";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
-import type { Api, InstanceAnswer, InstancesAnswer, MemberAnswer, NodeAnswer, NodesAnswer } from "../context/api.ts";
+import type { Api, InstanceAnswer, MemberAnswer, NodeAnswer } from "../context/api.ts";
 import { clusterFolder } from "../home/home.ts";
 import { NoAccess } from "../context/https-api.ts";
 import { Failure } from "../terminal/failure.ts";
@@ -148,7 +148,7 @@ function withAnswer(known: Known, answers: ReadonlyMap<string, MemberAnswer | Fa
 async function askMember(connection: Connection, address: string): Promise<MemberAnswer | Failure> {
   const api = connection.member(address);
   try {
-    return await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: answerMs });
+    return await clientOf(api).health.member({ timeoutMs: answerMs });
   } catch (error) {
     if (error instanceof Failure && !(error instanceof NoAccess)) return error;
     throw error;
@@ -247,7 +247,7 @@ async function readRows(
   if (freshest === undefined) return none;
   const api = connection.member(freshest.address);
   try {
-    const asked = api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`, { timeoutMs: answerMs });
+    const asked = clientOf(api).nodes.list({ query: { consistency: "stale" }, timeoutMs: answerMs });
     const [{ nodes }, instances] = await Promise.all([asked, readInstances(api)]);
     return { nodes, instances };
   } catch (error) {
@@ -261,8 +261,7 @@ async function readRows(
 /** None where a member of before there were any answers. */
 async function readInstances(api: Api): Promise<readonly InstanceAnswer[]> {
   try {
-    return (await api.call<InstancesAnswer>("GET", `${apiPaths.instances.list}?consistency=stale`, { timeoutMs: answerMs }))
-      .instances;
+    return (await clientOf(api).instances.list({ query: { consistency: "stale" }, timeoutMs: answerMs })).instances;
   } catch (error) {
     if (error instanceof Failure) return [];
     throw error;

@@ -2,9 +2,9 @@
  * Members one after the other: each starts anew only while a quorum stands without it, and the next one only when it has caught up. Whoever
  * calls says which members want it. A run that was interrupted is gone on with by the next one: it asks again.
  */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
 import { entriesBehindMax } from "@aether/node/internal/cluster/upgrade/spare";
+import { clientOf } from "../context/client.ts";
 import { viewCluster, type MemberView } from "./members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
@@ -57,7 +57,7 @@ export async function askMember(
   if (address === null || !answers) return null;
   const api = connection.member(address);
   try {
-    return await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs });
+    return await clientOf(api).health.member({ timeoutMs: askMs });
   } catch (error) {
     if (error instanceof Failure) return null;
     throw error;
@@ -89,7 +89,7 @@ async function askForRestart(r: Rolling, member: MemberView): Promise<Probed<Mem
   if (!r.wants(before)) return { ready: null };
   const api = r.connection.member(member.address ?? "");
   try {
-    await api.call("POST", apiPaths.member.restart, { timeoutMs: 5 * askMs });
+    await clientOf(api).member.restart({ timeoutMs: 5 * askMs });
     r.say(`restarting ${member.name}`);
     return { ready: before };
   } catch (error) {

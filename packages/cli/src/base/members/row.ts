@@ -1,11 +1,10 @@
 /** One node's row: reading it, asking for a change of its duty, and following that to its end. */
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../context/client.ts";
 import type { Api, NodeAnswer, Written } from "../context/api.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { waitFor, type Probed } from "../terminal/wait.ts";
 
-export const readNode = (api: Api, name: string): Promise<NodeAnswer> => api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
+export const readNode = (api: Api, name: string): Promise<NodeAnswer> => clientOf(api).nodes.get(name);
 
 /** The row, or null when the node is not (or no longer) known. */
 export async function findNode(api: Api, name: string): Promise<NodeAnswer | null> {
@@ -19,14 +18,16 @@ export async function findNode(api: Api, name: string): Promise<NodeAnswer | nul
 
 /** What one member has of a node, for commands that work without a quorum. Null when none says. */
 export const peekNode = (api: Api, name: string): Promise<NodeAnswer | null> =>
-  api.call<NodeAnswer>("GET", `${apiPaths.nodes.get(name)}?consistency=stale`, { timeoutMs: 3_000 }).catch((error: unknown) => {
-    if (error instanceof Failure) return null;
-    throw error;
-  });
+  clientOf(api)
+    .nodes.get(name, { query: { consistency: "stale" }, timeoutMs: 3_000 })
+    .catch((error: unknown) => {
+      if (error instanceof Failure) return null;
+      throw error;
+    });
 
 /** Asks for a change of duty. The request key makes it one request however often the connection breaks. */
 export const askDuty = (api: Api, name: string, verb: "drain" | "undrain" | "shutdown", body: object): Promise<Written> =>
-  api.call<Written>("POST", apiPaths.nodes[verb](name), { body, idempotencyKey: randomUUID() });
+  clientOf(api).nodes[verb](name, once({ body }));
 
 export interface DutyWait {
   readonly api: Api;

@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
 import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
+import { clientOf } from "../context/client.ts";
 import type { Api } from "../context/api.ts";
 import type { ListRoute } from "../context/list-items.ts";
 import { Failure } from "../terminal/failure.ts";
@@ -12,13 +13,12 @@ export const workloadsRoute: ListRoute<WorkloadSummary> = {
   idOf: ({ name }) => name,
 };
 
-export const readWorkload = (api: Api, name: string): Promise<WorkloadShown> => api.call("GET", apiPaths.workloads.get(name));
+export const readWorkload = (api: Api, name: string): Promise<WorkloadShown> => clientOf(api).workloads.get(name);
 
 export const readCarried = (
   api: Api,
   node: string,
-): Promise<{ readonly instances: readonly InstanceShown[]; readonly reserved: Amounts }> =>
-  api.call("GET", apiPaths.workloads.onNode(node));
+): Promise<{ readonly instances: readonly InstanceShown[]; readonly reserved: Amounts }> => clientOf(api).workloads.onNode(node);
 
 /** For a read that only adds detail: null when it fails. */
 export const orNull = <A>(read: Promise<A>): Promise<A | null> =>

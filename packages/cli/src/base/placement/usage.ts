@@ -1,7 +1,7 @@
 /** What instances use, read and in words. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { clientOf } from "../context/client.ts";
 import type { Api } from "../context/api.ts";
 import type { Column } from "../terminal/table.ts";
 
@@ -9,9 +9,7 @@ export async function readUsage(
   api: Api,
   only: Readonly<Record<string, string | undefined>>,
 ): Promise<readonly InstanceUsageShown[]> {
-  const query = new URLSearchParams(Object.entries(only).filter((entry): entry is [string, string] => entry[1] !== undefined));
-  const path = `${apiPaths.workloads.usage}?${query.toString()}`;
-  return (await api.call<{ readonly instances: readonly InstanceUsageShown[] }>("GET", path)).instances;
+  return (await clientOf(api).workloads.usage({ query: only })).instances;
 }
 
 /** In cores, as a workload file gives it. */

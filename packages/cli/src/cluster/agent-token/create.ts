@@ -1,10 +1,9 @@
 /** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
-import { randomUUID } from "node:crypto";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
-import type { NodeAnswer, NodesAnswer } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { NodeAnswer } from "../../base/context/api.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { profileOf } from "../../base/nodes/profile.ts";
@@ -16,10 +15,6 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { flagMs } from "../../base/terminal/span.ts";
 
-interface Created {
-  readonly answer: { readonly id: string; readonly expires: number };
-}
-
 export const run: Run = (call, shell) => {
   const uses = call.integer("uses") ?? 1;
   const wanted = {
@@ -30,10 +25,10 @@ export const run: Run = (call, shell) => {
   };
   return withAgents(call, shell, async (connection) => {
     const { api, context } = connection;
-    const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+    const { nodes } = await clientOf(api).nodes.list();
     const { text: token, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
-    const options = { body: { ...wanted, hash }, idempotencyKey: randomUUID() };
-    const { id, expires } = (await api.call<Created>("POST", apiPaths.agentTokens.create, options)).answer;
+    const options = once({ body: { ...wanted, hash } });
+    const { id, expires } = (await clientOf(api).agentTokens.create(options)).answer as { id: string; expires: number };
     // Asked only now, because the ports for agents open with the first token.
     const addresses = joinAddresses(nodes, (await viewCluster(connection, shell.home)).members);
     const [first = "HOST:PORT"] = addresses;

@@ -1,8 +1,6 @@
-import { randomUUID } from "node:crypto";
 import { parseToken, tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { secretHash } from "@aether/node/internal/agent/link/keys";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -15,7 +13,7 @@ export const run: Run = async (call, shell) => {
   if (!/^[0-9a-f]{12}$/.test(id))
     throw usage("that is neither a token nor the id of one", "aether agent token list shows the ids");
   const { index, changed } = await withAgents(call, shell, ({ api }) =>
-    api.call<Written>("POST", apiPaths.agentTokens.revoke(id), { idempotencyKey: randomUUID() }),
+    clientOf(api).agentTokens.revoke(id, once()),
   );
   const words = changed ? `revoked token ${id}; agents that joined with it stay` : `token ${id} was revoked already`;
   printResult(call, shell, { id, index, changed }, words);

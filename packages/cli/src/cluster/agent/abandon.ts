@@ -1,9 +1,7 @@
 /** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { GenerationAnswer } from "@aether/core/internal/cluster/generation/routes";
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -31,7 +29,7 @@ export const volumesInDoubt = (
 
 export const run: Run = (call, shell) =>
   withAgents(call, shell, async ({ api, context }) => {
-    const { generation, settled } = await api.call<GenerationAnswer>("GET", apiPaths.generation.get);
+    const { generation, settled } = await clientOf(api).generation.get();
     const nodes = settled
       ? []
       : (await readActiveAgents(api)).filter(({ agent }) => generation === null || agent?.generation !== generation);
@@ -49,9 +47,7 @@ export const run: Run = (call, shell) =>
     const doubt = volumes.length === 0 ? "" : `, and start ${counted(volumes.length, "volume")} from data that may be old`;
     const what = `the cluster will go on without knowing what runs on ${counted(nodes.length, "agent")}${doubt}`;
     await confirmByName(shell, what, context.cluster.name, call.switched("yes"));
-    const { answer } = await api.call<{ answer: { abandoned: number } }>("POST", apiPaths.generation.settle, {
-      idempotencyKey: randomUUID(),
-    });
+    const answer = (await clientOf(api).generation.settle(once())).answer as { abandoned: number };
     const words =
       `no longer waiting for ${counted(answer.abandoned, "agent")}; an agent that returns is still accepted\n` +
       "next: for each box that is gone for good, aether node revoke NODE";

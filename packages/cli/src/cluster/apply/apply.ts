@@ -1,13 +1,12 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
-import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
 import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { changeOf, type Difference } from "@aether/core/internal/config/changes";
+import { clientOf, once } from "../../base/context/client.ts";
 import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
-import type { ClusterAnswer, MemberAnswer, Written } from "../../base/context/api.ts";
+import type { ClusterAnswer, MemberAnswer } from "../../base/context/api.ts";
 import { connectContext, contextOf } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
 import { refuseWithoutSpare, restartMembers } from "../../base/members/restart-members.ts";
@@ -92,7 +91,7 @@ interface Applied {
 }
 
 async function apply(asked: Applying, call: Invocation): Promise<Applied> {
-  const cluster = await asked.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+  const cluster = await clientOf(asked.connection.api).cluster.get();
   const a = { ...asked, plan: planFor(asked.plan, cluster.configuration ?? null) };
   const { shell, plan, connection } = a;
   const changes = await withSecretJudged(a, differencesFrom(cluster, plan));
@@ -119,7 +118,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
   }
   if (wanted.length + waiting.length > 0) await ask(a, call, wanted, waiting);
   if (restartsMembers(wanted, waiting)) await refuseWithoutSpare({ connection, home: shell.home });
-  if ((await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get)).configurationIndex !== cluster.configurationIndex)
+  if ((await clientOf(connection.api).cluster.get()).configurationIndex !== cluster.configurationIndex)
     throw new Failure(
       exit.rejected,
       "somebody else has changed the configuration meanwhile",
@@ -206,8 +205,8 @@ async function configure(
 /** Resolves with the index of the entry that the configuration is from now. */
 async function send({ connection, plan, withinMs }: Applying, configuration: unknown, replaces: number): Promise<number> {
   const body = ConfigureCluster.of(plan.name, { configuration, replaces });
-  const options = { body, idempotencyKey: randomUUID(), timeoutMs: withinMs };
-  const { changed, index } = await connection.api.call<Written>("POST", apiPaths.cluster.command, options);
+  const options = once({ body, timeoutMs: withinMs });
+  const { changed, index } = await clientOf(connection.api).cluster.command(options);
   return changed ? index : replaces;
 }
 

@@ -1,5 +1,5 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import type { Api, MemberAnswer } from "../../base/context/api.ts";
@@ -36,10 +36,12 @@ export async function withMembers<A>(
 /** What they say of themselves; one that falls silent meanwhile is left out. */
 export async function askMembers(a: Pick<Applying, "connection" | "shell">): Promise<readonly MemberAnswer[]> {
   const answers = await withMembers(a, (api) =>
-    api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs }).catch((error: unknown) => {
-      if (error instanceof Failure) return null;
-      throw error;
-    }),
+    clientOf(api)
+      .health.member({ timeoutMs: askMs })
+      .catch((error: unknown) => {
+        if (error instanceof Failure) return null;
+        throw error;
+      }),
   );
   return answers.filter((answer) => answer !== null);
 }

@@ -1,7 +1,7 @@
 /** The token of the backups' remote goes to each member by itself: it is in no log. */
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Difference } from "@aether/core/internal/config/changes";
+import { clientOf } from "../../base/context/client.ts";
 import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -17,7 +17,7 @@ export async function handOutToken(a: Applying, wanted: readonly Difference[]): 
   const remote = a.plan.settings.backup?.remote;
   const body = { token: found === null ? null : reveal(found), ...(remote != null && { remote }) };
   const given = await withMembers(a, async (api, name) => {
-    const { changed } = await api.call<{ readonly changed: boolean }>("PUT", apiPaths.member.backupToken, { body });
+    const { changed } = await clientOf(api).member.backupToken({ body });
     return changed ? [name] : [];
   });
   return given.flat();

@@ -2,8 +2,8 @@
  * What a file says otherwise than a cluster that was made from here: by the cluster's own row, or by this computer's record when no member
  * answers.
  */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { compareConfigurations, type Difference } from "@aether/core/internal/config/changes";
+import { clientOf } from "../../base/context/client.ts";
 import { planFor, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../../base/home/journal.ts";
 import type { ClusterAnswer } from "../../base/context/api.ts";
@@ -28,7 +28,7 @@ async function askCluster({ name }: Journal, shell: Shell): Promise<ClusterAnswe
   try {
     const connection = await connectContext(context);
     try {
-      return await connection.api.call<ClusterAnswer>("GET", `${apiPaths.cluster.get}?consistency=stale`, { timeoutMs: askMs });
+      return await clientOf(connection.api).cluster.get({ query: { consistency: "stale" }, timeoutMs: askMs });
     } finally {
       connection.close();
     }

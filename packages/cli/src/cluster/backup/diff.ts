@@ -1,5 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { BackupPlan } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -14,14 +13,14 @@ const waitMs = 600_000;
 export const run: Run = async (call, shell) => {
   const from = commitName(call.arg("commit"));
   const given = call.args["to"] ?? "now";
-  const parameters = new URLSearchParams({ to: given === "now" ? given : commitName(given) });
-  if (call.texts("only").length > 0) parameters.set("only", call.texts("only").join(","));
-  parameters.set("limit", String(call.output === "json" ? thingsMax : thingsShown));
+  const query = {
+    to: given === "now" ? given : commitName(given),
+    only: call.texts("only").length > 0 ? call.texts("only").join(",") : undefined,
+    limit: call.output === "json" ? thingsMax : thingsShown,
+  };
   const connection = await connect(call, shell);
   try {
-    const answer = await connection.api.call<BackupPlan>("GET", `${apiPaths.backups.diff(from)}?${parameters.toString()}`, {
-      timeoutMs: waitMs,
-    });
+    const answer = await clientOf(connection.api).backups.diff(from, { query, timeoutMs: waitMs });
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderPlan(answer, shell.paint));
     return exit.done;
   } finally {

@@ -20,11 +20,12 @@ import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { lockPath } from "@aether/store/internal/log/folder";
 import { type FolderLock, lockFolder } from "@aether/store/internal/log/level";
 import { isFolderOpen } from "@aether/store/internal/log/open";
+import { clientOf } from "../../base/context/client.ts";
 import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
 import { nounsOfThePlace } from "../bootstrap/new-world.ts";
 import { Steps } from "../provision/steps.ts";
 import { deleteInstances } from "../cluster/destroy.ts";
-import type { Api, BackupAnswer, BackupTaken } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
@@ -141,7 +142,7 @@ export class DrillCluster {
     const connection = await connectContext(chooseContext(await readContexts(this.shell.home), name, undefined));
     try {
       const options = { body: { cause: "drill" }, timeoutMs: this.waitMs };
-      return (await connection.api.call<BackupTaken>("POST", apiPaths.backups.trigger, options)).commit;
+      return (await clientOf(connection.api).backups.trigger(options)).commit;
     } finally {
       connection.close();
     }
@@ -186,7 +187,7 @@ export async function sweepDrills(): Promise<void> {
 /** Lets the member that answers fetch the commit that another one has written. What else is wrong with it is what a drill finds. */
 async function expectThere(api: Api, commit: string, timeoutMs: number): Promise<void> {
   try {
-    await api.call<BackupAnswer>("GET", apiPaths.backups.show(commit), { timeoutMs });
+    await clientOf(api).backups.show(commit, { timeoutMs });
   } catch (error) {
     if (!(error instanceof Failure) || error.code === exit.notReady) throw error;
   }

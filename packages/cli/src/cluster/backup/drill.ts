@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -89,8 +89,8 @@ async function record(call: Invocation, shell: Shell, source: DrillSource, drill
   try {
     const connection = await connect(call, shell);
     try {
-      if ("place" in source) await connection.api.call("GET", apiPaths.backups.show(commit));
-      await connection.api.call("POST", apiPaths.backups.drill, { body, idempotencyKey: randomUUID() });
+      if ("place" in source) await clientOf(connection.api).backups.show(commit);
+      await clientOf(connection.api).backups.drill({ body, idempotencyKey: randomUUID() });
       return true;
     } finally {
       connection.close();

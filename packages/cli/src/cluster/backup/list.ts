@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { BackupsAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -15,7 +15,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
     const limit = call.integer("limit") ?? rowsByDefault;
-    const answer = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=${limit}`);
+    const answer = await clientOf(connection.api).backups.list({ query: { limit } });
     if (call.output === "json") shell.out(`${JSON.stringify(answer)}\n`);
     else if (answer.backups.length === 0) shell.err("no backup yet: aether backup create makes one\n");
     else shell.out(renderTable(columnsAt(Date.now()), answer.backups, call.output === "wide", shell.columns));

@@ -1,5 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { PushAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -18,7 +17,7 @@ export const run: Run = async (call, shell) => {
     progress.say("pushing");
     const body = { force: call.switched("force") };
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    const done = await connection.api.call<PushAnswer>("POST", apiPaths.backups.push, { body, timeoutMs });
+    const done = await clientOf(connection.api).backups.push({ body, timeoutMs });
     progress.end();
     printResult(call, shell, done, `${printable(done.remote)} has commit ${shortCommit(done.commit)}`);
     return exit.done;

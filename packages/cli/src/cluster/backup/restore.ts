@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
+import { clientOf } from "../../base/context/client.ts";
 import type { RestorePlan, RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -80,7 +80,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
 function planOf(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
   const limit = call.output === "json" ? thingsMax : thingsShown;
   const body = { ...source, only: call.texts("only"), limit };
-  return connection.api.call<RestorePlan>("POST", apiPaths.backups.plan, { body, timeoutMs: call.duration("timeout") ?? waitMs });
+  return clientOf(connection.api).backups.plan({ body, timeoutMs: call.duration("timeout") ?? waitMs });
 }
 
 /** The plan's digest goes along, so that only what a person has approved is done. With --yes nobody has read it. */
@@ -91,7 +91,7 @@ async function apply(call: Invocation, shell: Shell, connection: Connection, sou
     const body = { ...source, only: call.texts("only"), ...(!call.switched("yes") && { plan: plan.digest }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;
     const idempotencyKey = randomUUID();
-    return await connection.api.call<RestoreAnswer>("POST", apiPaths.backups.restore, { body, idempotencyKey, timeoutMs });
+    return await clientOf(connection.api).backups.restore({ body, idempotencyKey, timeoutMs });
   } finally {
     watching.stop();
     progress.end();

@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { BackupAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -19,7 +19,7 @@ export const run: Run = async (call, shell) => {
   const name = commitName(call.args["commit"]);
   const connection = await connect(call, shell);
   try {
-    const answer = await connection.api.call<BackupAnswer>("GET", apiPaths.backups.show(name), { timeoutMs: waitMs });
+    const answer = (await clientOf(connection.api).backups.show(name, { timeoutMs: waitMs })) as BackupAnswer;
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderCommit(answer, Date.now(), shell.paint));
     return exit.done;
   } finally {

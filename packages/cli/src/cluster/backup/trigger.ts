@@ -1,6 +1,6 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
-import type { BackupTaken, Written } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { BackupTaken } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -19,13 +19,13 @@ export const run: Run = async (call, shell) => {
   try {
     if (call.switched("detach")) {
       const body = RequestBackup.of(connection.context.cluster.name, { cause: "asked for" });
-      const { index } = await connection.api.call<Written>("POST", apiPaths.cluster.command, { body });
+      const { index } = await clientOf(connection.api).cluster.command({ body });
       printResult(call, shell, { index }, `asked for at index ${index}; aether backup list shows when it is there`);
       return exit.done;
     }
     progress.say("asked for a backup");
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    const done = await connection.api.call<BackupTaken>("POST", apiPaths.backups.trigger, { body: {}, timeoutMs });
+    const done = await clientOf(connection.api).backups.trigger({ body: {}, timeoutMs });
     progress.end();
     printResult(call, shell, done, triggeredText(done));
     return exit.done;

@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { VerifyAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -15,7 +15,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    const answer = await connection.api.call<VerifyAnswer>("POST", apiPaths.backups.verify, { body: { commit }, timeoutMs });
+    const answer = await clientOf(connection.api).backups.verify({ body: { commit }, timeoutMs });
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderVerdict(answer));
     return answer.sound ? exit.done : exit.failed;
   } finally {

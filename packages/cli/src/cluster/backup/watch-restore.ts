@@ -1,6 +1,7 @@
 /** Progress of a restore that the cluster was asked for in another request: its row says how far it is, the feed which row. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Api, RestorationAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";
@@ -17,7 +18,7 @@ export async function watchRestore(context: Context, after: number, say: (text: 
   const watch = async (): Promise<void> => {
     const id = await begunAfter(connection.api, after);
     while (id !== null && !state.stopped) {
-      const row = await connection.api.call<RestorationAnswer>("GET", apiPaths.backups.restoration(id), { timeoutMs: 2_000 });
+      const row = await clientOf(connection.api).backups.restoration(id, { timeoutMs: 2_000 });
       if (row["state"] !== "staging") return;
       if (!state.stopped) say(`staged ${lengthOf(row["staged"])} of ${String(row["parts"])} parts`);
       await new Promise((resolve) => setTimeout(resolve, everyMs).unref());

@@ -2,17 +2,17 @@
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { reject } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
 import { RestoreRunner, type Submit } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Remote } from "@aether/store/internal/git/remote";
+import { clientOf } from "../../base/context/client.ts";
 import { shortCommit } from "../../base/repository/commit-text.ts";
 import { openPlace, reading, type OpenedPlace } from "../../base/repository/open-place.ts";
 import { accessTo, type BackupPlace } from "../../base/repository/place.ts";
-import type { Api, RestorationAnswer, Written } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
 import { remoteOf } from "../provision/cluster-plan.ts";
@@ -84,7 +84,7 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
 async function appliedBefore(api: Api, { restoration }: FromBackup): Promise<FromBackup["restored"]> {
   if (restoration === null) return null;
   try {
-    const row = await api.call<RestorationAnswer>("GET", apiPaths.backups.restoration(restoration));
+    const row = await clientOf(api).backups.restoration(restoration);
     return row["state"] === "applied" ? { index: Number(row["appliedAt"]), things: Number(row["things"]) } : null;
   } catch (error) {
     if (error instanceof Failure && error.code === exit.notFound) return null;
@@ -104,7 +104,7 @@ async function restoreNow(b: Bootstrap, api: Api, { things, commit, manifest }: 
     b.steps.say(`staged ${staged} of ${parts} parts`),
   );
   if ("rejected" in done) throw refused(done);
-  const index = done.index ?? (await api.call<{ readonly index: number }>("GET", apiPaths.cluster.get)).index;
+  const index = done.index ?? (await clientOf(api).cluster.get()).index;
   return { index, things: done.things };
 }
 
@@ -118,7 +118,7 @@ function keptFailure(kept: readonly { readonly noun: string; readonly id: string
 function submitter(api: Api, timeoutMs: number): Submit {
   return async (body, idempotencyKey) => {
     try {
-      return await api.call<Written>("POST", apiPaths.cluster.command, { body, idempotencyKey, timeoutMs });
+      return await clientOf(api).cluster.command({ body, idempotencyKey, timeoutMs });
     } catch (error) {
       if (!(error instanceof Failure) || error.reason === null) throw error;
       return reject(error.reason, error.message, error.hint);

@@ -1,11 +1,10 @@
 /** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
-import type { ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { dialOf, type JournalNode } from "../../base/home/journal.ts";
 import { absentAgents, untilNone, type AgentWork } from "../provision/agents.ts";
@@ -30,7 +29,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   const connection = await connectContext(context);
   try {
     const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };
-    const { featureLevel } = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+    const { featureLevel } = await clientOf(connection.api).cluster.get();
     if (featureLevel < memberRolesLevel) {
       b.steps.warn("the members run no workloads: for that, bundle_url or the image must be of 0.6.0 or later");
       return { runsWorkloads: false };

@@ -1,8 +1,8 @@
 /** Step 12: ready means that it was seen to work, on every member. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { MarkClusterReady } from "@aether/core/internal/cluster/cluster/commands";
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
-import type { MemberAnswer, NodesAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { MemberAnswer } from "../../base/context/api.ts";
 import { compareDigests } from "../../base/members/members.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -57,7 +57,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   const { answers, words } = await waitFor({ ...wait, what: "all members have the same state" }, equalOrCaughtUp(peers));
   const leader = answers.find((answer) => answer.leader?.member === answer.member) ?? answers[0];
   if (leader === undefined) throw new Error("a cluster has members");
-  const { nodes } = await peers.api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+  const { nodes } = await clientOf(peers.api).nodes.list();
   if (!found) await b.steps.write({ state: "ready" });
   const members = nodes
     .filter((node) => !node.left)
@@ -72,7 +72,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
 
 async function allOnDuty(peers: Peers): Promise<{ ready: null } | { waiting: string }> {
   try {
-    const { nodes } = await peers.api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+    const { nodes } = await clientOf(peers.api).nodes.list();
     const waiting = nodes.filter((node) => node.duty !== "on-duty").map((node) => `${node.name} is ${dutyWord(node.duty)}`);
     return waiting.length === 0 && nodes.length > 0 ? { ready: null } : { waiting: waiting.join(", ") };
   } catch (error) {
@@ -85,7 +85,7 @@ async function allReady(peers: Peers): Promise<{ ready: null } | { waiting: stri
   const verdicts = await Promise.all(
     peers.all.map(async ({ name, api }) => {
       try {
-        await api.call("GET", apiPaths.health.ready, { timeoutMs: 2_000 });
+        await clientOf(api).health.ready({ timeoutMs: 2_000 });
         return null;
       } catch (error) {
         if (error instanceof Failure && error.code === exit.notReady) return `${name}: ${error.message}`;
@@ -105,9 +105,7 @@ function equalOrCaughtUp(peers: Peers): () => Promise<Probed<Agreement>> {
   const since = performance.now();
   let goal: number | null = null;
   return async () => {
-    const answers = await Promise.all(
-      peers.all.map(({ api }) => api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: 2_000 })),
-    );
+    const answers = await Promise.all(peers.all.map(({ api }) => clientOf(api).health.member({ timeoutMs: 2_000 })));
     const { equal, index } = compareDigests(answers);
     if (equal === false) {
       const hint = "this must not happen: keep the nodes' folders and report it";

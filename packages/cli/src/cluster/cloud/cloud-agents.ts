@@ -1,11 +1,11 @@
 /** `aether cluster scale --agents` in a cloud: the leader makes and removes the machines, and this follows the log. */
 import { zonesOf } from "@aether/cloud/internal/contract/machine";
 import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
-import type { ClusterAnswer, InstanceAnswer, InstancesAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { InstanceAnswer } from "../../base/context/api.ts";
 import { writeJournal } from "../../base/home/journal.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { absentAgents, readAgents, submitCommand, untilNone, type AgentProvisioner } from "../provision/agents.ts";
@@ -18,7 +18,7 @@ import { costText, estimatesOf } from "./prices.ts";
 const goesOn = "it goes on without you: aether cluster status";
 
 export async function prepareAgents(s: Scaling, count: number): Promise<AgentProvisioner> {
-  const { name, state, configuration } = await s.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+  const { name, state, configuration } = await clientOf(s.connection.api).cluster.get();
   const settings = cloudSettingsOf(configuration);
   if (settings === null || state !== "ready")
     throw new Failure(exit.notReady, `${name} cannot make machines yet`, "finish it: aether cluster bootstrap FILE");
@@ -53,7 +53,7 @@ export async function prepareAgents(s: Scaling, count: number): Promise<AgentPro
 }
 
 async function readMachines({ connection: { api } }: Scaling): Promise<ReadonlyMap<string, InstanceAnswer>> {
-  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
+  const { instances } = await clientOf(api).instances.list();
   return new Map(instances.filter(({ agent }) => agent !== undefined).map((one) => [one.node, one]));
 }
 

@@ -1,7 +1,7 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { Scaling } from "../provision/scaling.ts";
-import type { Api, InstanceAnswer, InstancesAnswer } from "../../base/context/api.ts";
+import type { Api, InstanceAnswer } from "../../base/context/api.ts";
 import { findNode } from "../../base/members/row.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -46,7 +46,7 @@ async function whileReachable(look: () => Promise<Seen>): Promise<Seen> {
 }
 
 async function machineOfNode(api: Api, name: string): Promise<InstanceAnswer | null> {
-  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
+  const { instances } = await clientOf(api).instances.list();
   return instances.find(({ node }) => node === name) ?? null;
 }
 

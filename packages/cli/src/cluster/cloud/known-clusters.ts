@@ -1,9 +1,8 @@
 /** Which clusters this computer knows, by journals and contexts, and which machines those that answer call their own. */
 import { listFolder } from "@aether/cloud/internal/local/durable-file";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { clientOf } from "../../base/context/client.ts";
 import { readJournal } from "../../base/home/journal.ts";
-import type { InstancesAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { readContexts, type Context } from "../../base/context/contexts.ts";
 import { clusterFolder, clustersFolder } from "../../base/home/home.ts";
@@ -52,7 +51,7 @@ async function claimsOf(context: Context): Promise<KnownCluster> {
   try {
     const connection = await connectContext(context);
     try {
-      const { instances } = await connection.api.call<InstancesAnswer>("GET", apiPaths.instances.list, { timeoutMs: askMs });
+      const { instances } = await clientOf(connection.api).instances.list({ timeoutMs: askMs });
       // None: its bootstrap has not handed them over yet.
       if (instances.length === 0) return unknown;
       return {

@@ -2,12 +2,12 @@
 import { labelKeys } from "@aether/cloud/internal/contract/labels";
 import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { caFile } from "../../base/pki/pki.ts";
 import { ownLabels, provider, providerFor } from "../../base/provider/provider-call.ts";
-import type { InstanceAnswer, InstancesAnswer, NodesAnswer } from "../../base/context/api.ts";
+import type { InstanceAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
@@ -21,8 +21,8 @@ export interface Managed {
 /** The nodes of the membership, with their machines. Writes journal and context; resolves with the journal as written. */
 export async function refreshJournal(m: Managed & { readonly connection: Connection }, journal: Journal): Promise<Journal> {
   const { api } = m.connection;
-  const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
-  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
+  const { nodes } = await clientOf(api).nodes.list();
+  const { instances } = await clientOf(api).instances.list();
   const found = await vendorMachines(m, journal);
   const known = nodes
     .filter(({ left }) => !left)

@@ -1,8 +1,7 @@
 /** What `aether cluster destroy` learns of the agents, if a member still answers. */
-import type { ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import type { Journal } from "../../base/home/journal.ts";
@@ -20,8 +19,8 @@ export async function countDoomedAgents(shell: Shell, name: string, journal: Jou
     const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
     if (context === undefined || context.endpoints.length === 0) return 0;
     const connection = await connectContext(context);
-    const { agents, joinedByHand, releasedMachines } = await connection.api
-      .call<typeof ManagedAgentsAnswer.Type>("GET", `${apiPaths.managedAgents.list}?consistency=stale`, { timeoutMs: askMs })
+    const { agents, joinedByHand, releasedMachines } = await clientOf(connection.api)
+      .managedAgents.list({ query: { consistency: "stale" }, timeoutMs: askMs })
       .finally(() => connection.close());
     if (joinedByHand > 0) shell.err(`note: ${counted(joinedByHand, "agent")} that joined by hand will keep running; ${advice}\n`);
     noteReleasedMachines(shell, releasedMachines);

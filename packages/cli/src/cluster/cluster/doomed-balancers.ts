@@ -1,6 +1,5 @@
 /** The entrances' load balancers, which `aether cluster destroy` empties. Only the cluster's log names them. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";
@@ -13,8 +12,8 @@ export async function doomedBalancers(home: string, name: string): Promise<reado
     const context = contextOfCluster(await readContexts(home), (cluster) => cluster.name === name);
     if (context === undefined || context.endpoints.length === 0) return [];
     const connection = await connectContext(context);
-    const { entrances } = await connection.api
-      .call<{ entrances: readonly EntranceShown[] }>("GET", `${apiPaths.entrances.list}?consistency=stale`, { timeoutMs: askMs })
+    const { entrances } = await clientOf(connection.api)
+      .entrances.list({ query: { consistency: "stale" }, timeoutMs: askMs })
       .finally(() => connection.close());
     return [...new Set(entrances.flatMap(({ settings }) => settings.loadBalancers ?? []))].toSorted();
   } catch (error) {

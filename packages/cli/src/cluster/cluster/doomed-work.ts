@@ -1,15 +1,15 @@
 /** The workloads and volumes that `aether cluster destroy` names in its question, if a member still answers. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
-type Listed = "workloads" | "volumes";
-type Page = Record<Listed, readonly { readonly name?: string; readonly id?: string }[]>;
-
 const askMs = 5_000;
 const namedMax = 5;
+
+const named = (list: string, names: readonly string[]): readonly string[] =>
+names.length === 0 ? [] : [`${list}: ${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? " and more" : ""}`];
 
 /** " (workloads: db, web; volumes: db.0.data)", or nothing. */
 export async function doomedWork(home: string, name: string): Promise<string> {
@@ -17,16 +17,12 @@ export async function doomedWork(home: string, name: string): Promise<string> {
     const context = contextOfCluster(await readContexts(home), (cluster) => cluster.name === name);
     if (context === undefined || context.endpoints.length === 0) return "";
     const connection = await connectContext(context);
-    const named = async (list: Listed, path: string): Promise<readonly string[]> => {
-      const page = await connection.api.call<Page>("GET", `${path}?consistency=stale&limit=${namedMax + 1}`, {
-        timeoutMs: askMs,
-      });
-      const names = page[list].map((item) => item.name ?? item.id);
-      return names.length === 0
-        ? []
-        : [`${list}: ${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? " and more" : ""}`];
-    };
-    const lists = [named("workloads", apiPaths.workloads.list), named("volumes", apiPaths.workloads.volumes)];
+const calls = clientOf(connection.api).workloads;
+const options = { query: { consistency: "stale", limit: namedMax + 1 }, timeoutMs: askMs } as const;
+const lists = [
+calls.list(options).then(({ workloads }) => named("workloads", workloads.map((workload) => workload.name))),
+calls.volumes(options).then(({ volumes }) => named("volumes", volumes.map(({ id }) => id))),
+];
     const text = (await Promise.all(lists).finally(() => connection.close())).flat().join("; ");
     return text && ` (${printable(text)})`;
   } catch (error) {

@@ -1,6 +1,6 @@
 /** `aether cluster drill quorum`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { QuorumDrill } from "@aether/core/internal/fencing/fence/drill";
+import { clientOf } from "../../base/context/client.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -22,7 +22,7 @@ export const run: Run = (call, shell) => {
     call,
     shell,
     async ({ api }) => {
-      const drill = await api.call<QuorumDrill>("GET", apiPaths.fences.drill);
+      const drill = await clientOf(api).fences.drill();
       printResult(call, shell, drill, renderDrill(drill));
       return exit.done;
     },

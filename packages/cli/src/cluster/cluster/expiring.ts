@@ -1,7 +1,7 @@
 /** Certificates that end within a month, for `aether cluster status`. Those that renew do so long before, so each of these needs somebody. */
 import { dayMs, loginIdOf } from "@aether/core/internal/kernel/person";
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { OperatorsAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { bootstrapPeople } from "../../base/context/renewal.ts";
@@ -76,11 +76,8 @@ async function people(connection: Connection, home: string, members: readonly Me
 async function recordAt(connection: Connection, address: string | null): Promise<OperatorsAnswer["operators"]> {
   if (address === null) return [];
   try {
-    return (
-      await connection
-        .member(address)
-        .call<OperatorsAnswer>("GET", `${apiPaths.operators.list}?consistency=stale`, { timeoutMs: askMs })
-    ).operators;
+    return (await clientOf(connection.member(address)).operators.list({ query: { consistency: "stale" }, timeoutMs: askMs }))
+      .operators;
   } catch (error) {
     if (error instanceof Failure) return [];
     throw error;

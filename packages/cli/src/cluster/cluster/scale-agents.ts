@@ -1,11 +1,10 @@
 /** `aether cluster scale --agents`. It works from the rows that it finds, so the next run finishes one that was interrupted. */
 import { managedAgentsMax, ScaleAgents, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
 import type { ScaleAgentsAnswer } from "@aether/core/internal/cluster/agent/join";
-import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
+import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { byNodeName } from "../../base/members/members.ts";
 import {
   readAgents,
@@ -41,7 +40,7 @@ export async function checkAgentCount(s: Scaling, count: number): Promise<number
       `--agents ${count}: a number from 0 to ${max} is expected`,
       "more boxes can join by hand: aether agent token create",
     );
-  refuseWithoutAgents(await s.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get));
+  refuseWithoutAgents(await clientOf(s.connection.api).cluster.get());
   return (await providersAgents(s)).length;
 }
 
@@ -49,7 +48,7 @@ export async function scaleAgents(s: Scaling, call: Invocation, count: number): 
   const provisioner = await prepare(s, call, count);
   const { answer } = await submitCommand(s, ScaleAgents.of(s.connection.context.cluster.name, { count }));
   const { expected, surplus } = answer as ScaleAgentsAnswer;
-  const { releasedMachines } = await s.connection.api.call<typeof ManagedAgentsAnswer.Type>("GET", apiPaths.managedAgents.list);
+  const { releasedMachines } = await clientOf(s.connection.api).managedAgents.list();
   noteReleasedMachines(
     s.shell,
     releasedMachines.filter((name) => surplus.includes(name)),

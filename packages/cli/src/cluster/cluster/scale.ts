@@ -3,20 +3,20 @@
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
 import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { ForgetNode } from "@aether/core/internal/cluster/member/commands";
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
 import type { ScaleAnswer } from "@aether/core/internal/cluster/cluster/decide";
 import { isCloud, sizeMax, type Provider } from "@aether/core/internal/kernel/grammar";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import { clientOf } from "../../base/context/client.ts";
 import { chooseAddresses, contextFor } from "../provision/identity.ts";
 import { readJournal, writeJournal, type Journal, type JournalNode, type Seed } from "../../base/home/journal.ts";
 import { caFile, issueMember, openAuthority } from "../../base/pki/pki.ts";
 import { findSecret } from "../../base/pki/cluster-secret.ts";
 import { awaitDaemons } from "../provision/provision.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
-import type { ClusterAnswer, NodeAnswer, NodesAnswer, Written } from "../../base/context/api.ts";
+import type { NodeAnswer } from "../../base/context/api.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { drain } from "../node/drain.ts";
@@ -93,7 +93,7 @@ async function recordOf(connection: Connection, home: string): Promise<Pick<Scal
   const { name } = connection.context.cluster;
   const folder = clusterFolder(home, name);
   if ((await readJournal(folder.journal)) !== null) return requireJournal(home, name);
-  const { provider: place } = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+  const { provider: place } = await clientOf(connection.api).cluster.get();
   return isCloud(place as Provider) ? { journal: null, folder } : requireJournal(home, name);
 }
 
@@ -116,7 +116,7 @@ async function scale(s: Scaling, call: Invocation, size: number): Promise<Change
   if (s.journal?.hosts !== undefined)
     s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
   const request = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
-  const { answer } = await s.connection.api.call<Written>("POST", apiPaths.cluster.scale, request);
+  const { answer } = await clientOf(s.connection.api).cluster.scale(request);
   for (const warning of (answer as Partial<ScaleAnswer> | undefined)?.warnings ?? []) s.shell.err(`note: ${warning}\n`);
   const removed: string[] = [];
   const staying = await presentNodes(s);
@@ -139,14 +139,14 @@ async function scale(s: Scaling, call: Invocation, size: number): Promise<Change
 
 /** Before the size is committed, and before a drain stops anything. */
 async function refuseLosses(s: Scaling, size: number): Promise<void> {
-  const { featureLevel } = await s.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get, { timeoutMs: s.withinMs });
+  const { featureLevel } = await clientOf(s.connection.api).cluster.get({ timeoutMs: s.withinMs });
   if (featureLevel < agentLevelFirst) return;
   const agents = await readAgents(s);
   for (const name of beyond(await presentNodes(s), size)) refuseLoss(agents.get(name));
 }
 
 async function presentNodes(s: Scaling): Promise<readonly NodeAnswer[]> {
-  const { nodes } = await s.connection.api.call<NodesAnswer>("GET", apiPaths.nodes.list, { timeoutMs: s.withinMs });
+  const { nodes } = await clientOf(s.connection.api).nodes.list({ timeoutMs: s.withinMs });
   return nodes.filter((node) => !node.left).toSorted((a, b) => byNodeName(a.name, b.name));
 }
 
@@ -191,7 +191,7 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
 /** In a cloud the leader may have been first. */
 async function forgetNode({ connection: { api } }: Scaling, id: string): Promise<void> {
   try {
-    await api.call("POST", apiPaths.cluster.command, { body: ForgetNode.of(id, {}), idempotencyKey: randomUUID() });
+    await clientOf(api).cluster.command({ body: ForgetNode.of(id, {}), idempotencyKey: randomUUID() });
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
   }

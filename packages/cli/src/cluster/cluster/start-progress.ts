@@ -1,6 +1,5 @@
 /** Whether members that are waited for get anywhere: a large data folder takes minutes to load, and a stuck member never ends. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MemberAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { MemberView } from "../../base/members/members.ts";
@@ -25,7 +24,7 @@ export class StartProgress {
     if (!answers || address === null) return false;
     const api = this.connection.member(address);
     try {
-      const { applied, usage } = await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: 1_000 });
+      const { applied, usage } = await clientOf(api).health.member({ timeoutMs: 1_000 });
       const bytes = usage === undefined ? 0 : usage.readBytes + usage.residentBytesMax;
       const mark = this.marks.get(name);
       if (mark !== undefined && applied <= mark.applied && bytes < mark.bytes + stepBytes) return false;

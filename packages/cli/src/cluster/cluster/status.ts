@@ -1,13 +1,13 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
 import { isRunning } from "@aether/core/internal/identity/rotation/transitions";
+import { clientOf } from "../../base/context/client.ts";
 import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";
-import type { BackupsAnswer, InstancesAnswer } from "../../base/context/api.ts";
+import type { InstancesAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { fencesRoute } from "../../fencing/fence/api.ts";
 import { renderFences } from "../../fencing/fence/text.ts";
@@ -109,7 +109,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
 async function quorumConfirms({ api }: Connection, { quorum }: ClusterView): Promise<boolean> {
   if (quorum.answering === 0) return false;
   try {
-    await api.call("GET", apiPaths.cluster.get, { timeoutMs: askMs });
+    await clientOf(api).cluster.get({ timeoutMs: askMs });
     return true;
   } catch (error) {
     if (error instanceof Failure) return false;
@@ -121,7 +121,7 @@ const withQuorum = (view: ClusterView): ClusterView => ({ ...view, quorum: { ...
 
 async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
   try {
-    return await api.call<InstancesAnswer>("GET", `${apiPaths.instances.list}?consistency=stale`, { timeoutMs: askMs });
+    return await clientOf(api).instances.list({ query: { consistency: "stale" }, timeoutMs: askMs });
   } catch (error) {
     if (error instanceof Failure) return null;
     throw error;
@@ -131,11 +131,7 @@ async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
 async function backupsOf(connection: Connection): Promise<BackupsView | null> {
   try {
     const options = { timeoutMs: askMs };
-    const { backups: _listed, ...backup } = await connection.api.call<BackupsAnswer>(
-      "GET",
-      `${apiPaths.backups.list}?limit=1`,
-      options,
-    );
+    const { backups: _listed, ...backup } = await clientOf(connection.api).backups.list({ query: { limit: 1 }, ...options });
     return backup;
   } catch (error) {
     if (error instanceof Failure) return null;

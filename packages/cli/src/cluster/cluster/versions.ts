@@ -1,8 +1,7 @@
 /** Which versions the members run, and what an upgrade waits for: a part of `aether cluster status`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { UpgradeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -23,8 +22,7 @@ export const releaseName = (id: string, members: readonly Member[]): string =>
 export async function readUpgrade(api: Api, consistency: "stale" | "linearizable"): Promise<UpgradeRow | null> {
   try {
     const options = consistency === "stale" ? { timeoutMs: 2_000 } : {};
-    return (await api.call<typeof UpgradeAnswer.Type>("GET", `${apiPaths.upgrades.show}?consistency=${consistency}`, options))
-      .upgrade;
+    return (await clientOf(api).upgrades.show({ query: { consistency }, ...options })).upgrade;
   } catch (error) {
     if (error instanceof Failure && (consistency === "stale" || error.reason === "not_found")) return null;
     throw error;

@@ -1,5 +1,5 @@
 /** The line of `aether cluster status` about workloads. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { paintState } from "../../base/placement/text.ts";
@@ -9,7 +9,7 @@ export type WorkloadCounts = Readonly<Record<string, number>>;
 
 /** By state. Undefined when there are none, or no member says. */
 export async function countWorkloads(api: Api, timeoutMs: number): Promise<WorkloadCounts | undefined> {
-  const answer = await orNull(api.call<{ readonly states: WorkloadCounts }>("GET", apiPaths.workloads.states, { timeoutMs }));
+  const answer = await orNull(clientOf(api).workloads.states({ timeoutMs }));
   const counts = Object.entries(answer?.states ?? {});
   return counts.length === 0 ? undefined : Object.fromEntries(counts.toSorted((a, b) => b[1] - a[1]));
 }

@@ -4,13 +4,13 @@ import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { asAnswer } from "@aether/cloud/internal/hosts/failure";
 import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { compareConfigurations } from "@aether/core/internal/config/changes";
 import { repeatedKey } from "@aether/core/internal/config/hosts-rules";
 import { hostOf, type Host, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { clientOf } from "../../base/context/client.ts";
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { requireJournal } from "../../base/provider/local-cluster.ts";
-import type { Api, ClusterAnswer } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { findSecret } from "../../base/pki/cluster-secret.ts";
 import { openAuthority } from "../../base/pki/pki.ts";
@@ -132,7 +132,7 @@ export class HostsCluster {
 
   /** New nodes begin with the journal's routes and backup token, which an apply from another computer has not changed. */
   async refuseOutdated(api: Api): Promise<void> {
-    const { configuration, configurationIndex = 0 } = await api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+    const { configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
     const keys = compareConfigurations(configuration, this.#journal.configuration)
       .filter(({ change }) => change !== "scale" && typeof change !== "object")
       .map(({ key }) => key);

@@ -1,9 +1,8 @@
 /** `aether cluster apply` with other `[[hosts]]`. A host is known by its peer address; all else of it may change. */
 import { changeInstallations, isAgentInstallation, nodeOf, readInstallations } from "@aether/cloud/internal/hosts/installations";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { clientOf } from "../../base/context/client.ts";
 import { dialOf, readJournal, type Journal } from "../../base/home/journal.ts";
-import type { NodesAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts, saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
@@ -13,7 +12,7 @@ import { onHosts } from "../../base/provider/hosts-access.ts";
 /** Every node must keep its entry: without it nobody could start, move or remove the node. */
 export async function refuseDropped({ inventory }: HostsSettings, { api, context }: Connection, home: string): Promise<void> {
   const journal = await readJournal(clusterFolder(home, context.cluster.name).journal);
-  const rows = (await api.call<NodesAnswer>("GET", apiPaths.nodes.list)).nodes.filter(({ left }) => !left);
+  const rows = (await clientOf(api).nodes.list()).nodes.filter(({ left }) => !left);
   const agents = (await onHosts(() => readInstallations(clusterFolder(home, context.cluster.name).installations)))
     .filter((record) => isAgentInstallation(record) && record.abandoned !== true)
     .map((record) => ({

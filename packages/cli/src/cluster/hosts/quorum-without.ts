@@ -1,8 +1,7 @@
 /** Whether a cluster can do without one node. A member that answers this computer may still be cut off from its peers. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
+import { clientOf } from "../../base/context/client.ts";
 import { viewCluster } from "../../base/members/members.ts";
-import type { MemberAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 
@@ -38,8 +37,8 @@ export async function requireQuorumWithout(connection: Connection, home: string,
 async function isCurrentVoter(connection: Connection, address: string): Promise<boolean> {
   const api = connection.member(address);
   try {
-    await api.call("GET", apiPaths.cluster.get, { timeoutMs: readMs });
-    const { voters, member } = await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: readMs });
+    await clientOf(api).cluster.get({ timeoutMs: readMs });
+    const { voters, member } = await clientOf(api).health.member({ timeoutMs: readMs });
     return voters.includes(member);
   } catch (error) {
     if (error instanceof Failure) return false;

@@ -2,10 +2,10 @@
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { asAnswer } from "@aether/cloud/internal/hosts/failure";
 import { daemonOn, dialFrom, routeOf } from "@aether/cloud/internal/hosts/port-checks";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { routesIn, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { clientOf } from "../../base/context/client.ts";
 import { sideBySide } from "../../base/provider/side-by-side.ts";
-import type { Api, NodesAnswer } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { ownLogins } from "../../base/provider/hosts-access.ts";
@@ -17,7 +17,7 @@ export async function refuseBrokenRoutes(
   api: Api,
   { env }: Shell,
 ): Promise<void> {
-  const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+  const { nodes } = await clientOf(api).nodes.list();
   const used = inventory.filter(({ peerAddress }) => nodes.some(({ left, address }) => !left && address === peerAddress));
   const byHost = await sideBySide(used, async (from) => {
     const before = { ...from, routes: routesIn(inForce, from.peerAddress) ?? {} };

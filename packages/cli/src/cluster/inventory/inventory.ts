@@ -1,5 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { PoolSummary } from "@aether/core/internal/workloads/pool/routes";
+import { clientOf } from "../../base/context/client.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { readNodes } from "../../base/nodes/roster.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -12,10 +11,7 @@ export const run: Run = async (call, shell) => {
   if (host !== undefined && call.switched("list"))
     throw usage("give either --list or --host", "see: aether node inventory --help");
   const inventory = await withFeature("inventories", call, shell, async ({ api }) => {
-    const [{ nodes }, { pools }] = await Promise.all([
-      readNodes(api, { role: "all", labels: [] }),
-      api.call<{ readonly pools: readonly PoolSummary[] }>("GET", apiPaths.pools.list),
-    ]);
+    const [{ nodes }, { pools }] = await Promise.all([readNodes(api, { role: "all", labels: [] }), clientOf(api).pools.list()]);
     const selecting = pools.flatMap(({ name, rules }) =>
       Object.keys(rules.selector).length > 0 ? { id: name, row: rules } : [],
     );

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Api, AuditAnswer, ClusterAnswer, MemberAnswer, NodesAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { findRotation, retiredCas } from "../../identity/rotation/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -16,11 +16,11 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const member = call.text("member");
   const api = member === undefined ? connection.api : await memberApi(connection, member);
-  const head = await api.call<MemberAnswer>("GET", apiPaths.health.member);
+  const head = await clientOf(api).health.member();
   const to = Math.min(call.integer("to-index") ?? head.applied, head.applied);
   const from = call.integer("from-index") ?? Math.max(1, head.first);
   if (from > to) throw new Failure(exit.usage, `nothing lies from ${from} to ${to}`, `${head.node} has applied ${head.applied}`);
-  const { recoveries } = await api.call<Partial<ClusterAnswer>>("GET", `${apiPaths.cluster.get}?consistency=stale`);
+  const { recoveries } = await clientOf(api).cluster.get({ query: { consistency: "stale" } });
   const retired = retiredCas(await findRotation(api));
   const proof = new ChainProof(connection.context.cluster.id, await readFile(connection.context.ca, "utf8"), recoveries, retired);
   const progress = follow(shell);
@@ -61,7 +61,7 @@ async function addPages(
 ): Promise<Disproof | null> {
   for (let next = from; next <= to;) {
     const limit = Math.min(pageEntries, to - next + 1);
-    const page = await api.call<AuditAnswer>("GET", `${apiPaths.log.audit}?from=${next}&limit=${limit}`, { timeoutMs: 30_000 });
+    const page = await clientOf(api).log.audit({ query: { from: next, limit }, timeoutMs: 30_000 });
     if (page.entries.length === 0)
       throw new Failure(exit.failed, `there are no entries from ${next} on, though ${to} is applied`, "");
     const wrong = proof.add(page);
@@ -73,7 +73,7 @@ async function addPages(
 }
 
 async function memberApi(connection: Connection, name: string): Promise<Api> {
-  const { nodes } = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`);
+  const { nodes } = await clientOf(connection.api).nodes.list({ query: { consistency: "stale" } });
   const node = nodes.find((candidate) => candidate.name === name);
   if (node?.address != null) return connection.member(node.address);
   throw new Failure(
@@ -90,13 +90,15 @@ interface Other {
 
 /** What every other member recorded at the range's end; those that do not answer, or have compacted it, say nothing. */
 async function compareMembers(connection: Connection, asked: string, proof: Proof): Promise<readonly Other[]> {
-  const { nodes } = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`);
+  const { nodes } = await clientOf(connection.api).nodes.list({ query: { consistency: "stale" } });
   const others = nodes.filter((node) => !node.left && node.address !== null && node.name !== asked);
   const verdicts = await Promise.all(
     others.map(async (node): Promise<Other | null> => {
       try {
-        const path = `${apiPaths.log.audit}?from=${proof.to}&limit=1`;
-        const page = await connection.member(node.address ?? "").call<AuditAnswer>("GET", path, { timeoutMs: answerMs });
+        const page = await clientOf(connection.member(node.address ?? "")).log.audit({
+          query: { from: proof.to, limit: 1 },
+          timeoutMs: answerMs,
+        });
         return page.to === proof.to ? { node: node.name, agrees: page.after === proof.chain } : null;
       } catch (error) {
         if (error instanceof Failure) return null;

@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api, EntryAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -68,9 +68,11 @@ export async function show(api: Api, query: Query, onEntry: Reading["onEntry"], 
 }
 
 async function warnOfNoun(api: Api, noun: string, shell: Shell): Promise<void> {
-  await api.call("GET", `${apiPaths.log.history(noun, "-")}?limit=1&consistency=stale`).catch((error: unknown) => {
-    if (error instanceof Failure && error.message.includes("no noun")) shell.err(`note: ${error.message}; ${error.hint}\n`);
-  });
+  await clientOf(api)
+    .log.history(noun, "-", { query: { limit: 1, consistency: "stale" } })
+    .catch((error: unknown) => {
+      if (error instanceof Failure && error.message.includes("no noun")) shell.err(`note: ${error.message}; ${error.hint}\n`);
+    });
 }
 
 /** The latest start that a flag names. Null when more is wanted than the log holds. */

@@ -1,9 +1,8 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { HistoryAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { consistencyOf } from "../../base/terminal/stale.ts";
+import { readQuery } from "../../base/terminal/stale.ts";
 import { renderEntry } from "./render.ts";
 import { notHeld, parseThing, storedThing } from "./thing.ts";
 
@@ -15,12 +14,13 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const thing = await storedThing(connection.api, call.arg("thing"), shell);
   const { noun, id } = parseThing(thing);
-  const path = `${apiPaths.log.history(noun, id)}?${consistencyOf(call)}`;
   let from = call.integer("from-index") ?? 1;
   let shown = 0;
   for (let left = call.integer("limit") ?? Number.MAX_SAFE_INTEGER; left > 0;) {
     const wanted = Math.min(left, pageEntries);
-    const page = await connection.api.call<HistoryAnswer>("GET", `${path}&from=${from}&limit=${wanted}`);
+    const page = await clientOf(connection.api).log.history(noun, id, {
+      query: { ...readQuery(call), from, limit: wanted },
+    });
     if (page.first > Math.max(1, from)) {
       const hint = "[history] keep says how many entries are held; aether backup list shows earlier states";
       if (shown + page.entries.length === 0)

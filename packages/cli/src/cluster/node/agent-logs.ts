@@ -1,7 +1,6 @@
 /** `aether node logs NODE` for an agent: any member asks it over its session. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AgentLog } from "@aether/core/internal/cluster/agent/routes";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import type { Api } from "../../base/context/api.ts";
 import { peekNode } from "../../base/members/row.ts";
@@ -18,8 +17,8 @@ const linesWhileFollowing = 1_000;
 export const indexOfLine = (line: string): number => (Date.parse(line.split(" ", 1)[0] ?? "") || 0) * 1_000;
 
 export async function showAgentLog(api: Api, name: string, limit: number, call: Invocation, shell: Shell): Promise<number> {
-  const print = async (query: string): Promise<number> => {
-    const { lines, next, fault } = await api.call<AgentLog>("GET", `${apiPaths.agents.log(name)}?${query}`);
+  const print = async (query: { lines: number; after?: number }): Promise<number> => {
+    const { lines, next, fault } = await clientOf(api).agents.log(name, { query });
     if (fault !== undefined && (await peekNode(api, name))?.agent?.revoked === true)
       throw new Failure(exit.rejected, `no log from the agent of ${name}: it is revoked`, "on its box: aether agent status");
     if (fault !== undefined)
@@ -32,11 +31,11 @@ export async function showAgentLog(api: Api, name: string, limit: number, call: 
     await shell.drained();
     return next;
   };
-  let after = await print(`lines=${limit}`);
+  let after = await print({ lines: limit });
   for (let isSilent = false; call.switched("follow");) {
     await sleep(everyMs);
     try {
-      after = await print(`lines=${linesWhileFollowing}&after=${after}`);
+      after = await print({ lines: linesWhileFollowing, after });
       isSilent = false;
     } catch (error) {
       if (!isOutage(error)) throw error;

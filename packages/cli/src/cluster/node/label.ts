@@ -1,6 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -31,10 +29,7 @@ export const run: Run = (call, shell) => {
     throw usage(`the label ${JSON.stringify(both)} is both set and removed`, "KEY=VALUE alone replaces a value");
   return withAgents(call, shell, async ({ api }) => {
     const name = await nodeNamed(api, call.arg("node"));
-    const { index, changed } = await api.call<Written>("POST", apiPaths.agents.label(name), {
-      body,
-      idempotencyKey: randomUUID(),
-    });
+    const { index, changed } = await clientOf(api).agents.label(name, once({ body }));
     const { agent } = await readNode(api, name);
     if (agent === undefined) throw new Failure(exit.notFound, `the agent of ${name} has left`, `aether history agent/${name}`);
     const { pool, labels, limits } = agent;

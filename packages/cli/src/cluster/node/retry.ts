@@ -1,7 +1,5 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
-import { randomUUID } from "node:crypto";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -12,10 +10,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
   const body = RetryInstance.of(name, {});
-  const { index, changed } = await connection.api.call<Written>("POST", apiPaths.cluster.command, {
-    body,
-    idempotencyKey: randomUUID(),
-  });
+  const { index, changed } = await clientOf(connection.api).cluster.command(once({ body }));
   connection.close();
   const text = changed
     ? `the leader tries again to make a machine for ${name}`

@@ -1,8 +1,7 @@
-import { randomUUID } from "node:crypto";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
-import type { Api, InstancesAnswer, NodeAnswer, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { membersBehind } from "../../base/members/behind.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
@@ -19,8 +18,8 @@ export const run: Run = (call, shell) =>
   withAgents(call, shell, async (connection) => {
     const name = await nodeNamed(connection.api, call.arg("node"));
     await confirmRevocation(connection.api, shell, name, call.switched("yes"));
-    const options = { body: { reason: call.text("reason") }, idempotencyKey: randomUUID() };
-    const { index, changed } = await connection.api.call<Written>("POST", apiPaths.agents.revoke(name), options);
+    const options = once({ body: { reason: call.text("reason") } });
+    const { index, changed } = await clientOf(connection.api).agents.revoke(name, options);
     const pending = await membersBehind(connection, shell.home, index);
     const what = changed ? `revoked the agent of ${name} at index ${index}` : `the agent of ${name} was revoked already`;
     const where = pending.length === 0 ? "every member refuses its key" : `not confirmed by ${pending.join(", ")}`;
@@ -31,7 +30,7 @@ export const run: Run = (call, shell) =>
 
 /** Without a terminal only the loss of a cloud machine or a volume needs --yes. */
 export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean): Promise<void> {
-  const { agent } = await api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
+  const { agent } = await clientOf(api).nodes.get(name);
   if (agent == null || agent.revoked) return;
   const { items } = await allItems(api, volumesRoute, {});
   const held = items.filter(
@@ -46,6 +45,6 @@ export async function confirmRevocation(api: Api, shell: Shell, name: string, ye
 }
 
 async function hasMachine(api: Api, name: string): Promise<boolean> {
-  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
+  const { instances } = await clientOf(api).instances.list();
   return instances.some(({ node, agent, state }) => node === name && agent !== undefined && mayLive(state));
 }

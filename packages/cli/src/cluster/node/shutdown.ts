@@ -1,13 +1,13 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
+import { clientOf } from "../../base/context/client.ts";
 import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
 import { contextFor } from "../provision/identity.ts";
 import { caFile } from "../../base/pki/pki.ts";
 import { localProvider, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
-import type { Api, HistoryAnswer, NodeAnswer, Written } from "../../base/context/api.ts";
+import type { Api, NodeAnswer, Written } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
@@ -83,8 +83,8 @@ async function beginShutdown(api: Api, name: string, options: ShutdownOptions): 
 
 /** The log does not say who holds an artifact's bytes, so no rule can check this. Earlier releases lack the route. */
 async function refuseLastCopies(api: Api, name: string): Promise<void> {
-  const last = await api
-    .call<{ readonly digests: readonly string[] }>("GET", apiPaths.artifacts.onlyOn(name))
+  const last = await clientOf(api)
+    .artifacts.onlyOn(name)
     .catch((error: unknown) => {
       if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
     });
@@ -144,7 +144,7 @@ async function noteSingletons(api: Api, name: string, tell: (line: string) => vo
 
 /** Whether an agent that has left said itself that nothing runs on it. */
 async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<boolean> {
-  const { entries } = await api.call<HistoryAnswer>("GET", `${apiPaths.log.history("agent", name)}?from=${index}&limit=1`);
+  const { entries } = await clientOf(api).log.history("agent", name, { query: { from: index, limit: 1 } });
   return entries.some(({ events }) => events.some((event) => "confirmed" in event && event.confirmed === true));
 }
 

@@ -1,7 +1,7 @@
 /** `aether node top NODE --history`: a sparkline for each measure. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { keptMeasureNames, keptMeasures, type KeptMeasure } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
@@ -19,8 +19,7 @@ export const showHistory: Run = async (call, shell) => {
   if (given === undefined) throw usage("the history is of one node", "for example: aether node top n1 --history");
   if (call.switched("watch")) throw usage("--watch does not go with the history", "for charts that move: aether dashboard");
   const lastMs = spanOf("since", call.text("since") ?? "1h", twoWeeksMs);
-  const read = async ({ api }: Connection) =>
-    api.call<Series>("GET", `${apiPaths.telemetry.series(await nodeNamed(api, given))}?lastMs=${lastMs}`);
+  const read = async ({ api }: Connection) => clientOf(api).telemetry.series(await nodeNamed(api, given), { query: { lastMs } });
   const series = await withFeature("histories of telemetry", call, shell, read, 5);
   shell.out(call.output === "json" ? `${JSON.stringify(series)}\n` : historyText(series, shell.columns ?? 100));
   return exit.done;

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Sample } from "@aether/core/internal/cluster/agent/routes";
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
@@ -56,8 +56,9 @@ async function withSamples(api: Api, nodes: readonly NodeAnswer[]): Promise<read
   const found = new Map<string, Sample>();
   const readPages = async (): Promise<void> => {
     while (names.length > 0) {
-      const path = `${apiPaths.agents.telemetry}?names=${encodeURIComponent(names.splice(-samplesMax).join(","))}`;
-      for (const sample of (await api.call<{ samples: Sample[] }>("GET", path)).samples) found.set(sample.name, sample);
+      for (const sample of (await clientOf(api).agents.telemetry({ query: { names: names.splice(-samplesMax).join(",") } }))
+        .samples)
+        found.set(sample.name, sample);
     }
   };
   await Promise.all(Array.from({ length: requestsAtOnce }, readPages));

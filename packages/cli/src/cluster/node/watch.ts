@@ -1,9 +1,9 @@
 /** Keeps a list of nodes current: it is read once, and then only the nodes that the event feed names. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { eventCatalog } from "@aether/core/internal/catalog";
 import { isListed, type NodeFilter } from "@aether/core/internal/maintenance/nodes/filter";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api, EntryAnswer, NodeAnswer } from "../../base/context/api.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { followFrom } from "../log/feed.ts";
@@ -67,8 +67,8 @@ export class NodeWatch {
     const found = new Map<string, NodeAnswer>();
     for (const name of names) {
       try {
-        const path = apiPaths.nodes.get(name) + (this.#stale ? "?consistency=stale" : "");
-        found.set(name, withRoles(await this.#api.call<NodeAnswer>("GET", path)));
+        const query = { consistency: this.#stale ? "stale" : undefined } as const;
+        found.set(name, withRoles(await clientOf(this.#api).nodes.get(name, { query })));
       } catch (error) {
         if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
       }

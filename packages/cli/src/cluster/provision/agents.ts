@@ -1,15 +1,14 @@
 /** What every provider asks of the cluster when it makes and removes agents. */
-import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { DrainAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
-import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/holdings";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { ClusterAnswer, Written } from "../../base/context/api.ts";
 import { sideBySide } from "../../base/provider/side-by-side.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
@@ -34,12 +33,12 @@ export function refuseWithoutAgents({ name, featureLevel }: ClusterAnswer): void
 
 /** The provider's agents and those of members, by name; without those that have left. */
 export async function readAgents({ connection: { api }, withinMs }: AgentWork): Promise<ReadonlyMap<string, ManagedAgent>> {
-  const { agents } = await api.call<typeof ManagedAgentsAnswer.Type>("GET", apiPaths.managedAgents.list, { timeoutMs: withinMs });
+  const { agents } = await clientOf(api).managedAgents.list({ timeoutMs: withinMs });
   return new Map(agents.map((row) => [row.name, row]));
 }
 
 export const submitCommand = ({ connection: { api }, withinMs }: AgentWork, body: Command): Promise<Written> =>
-  api.call<Written>("POST", apiPaths.cluster.command, { body, idempotencyKey: randomUUID(), timeoutMs: withinMs });
+  clientOf(api).cluster.command(once({ body, timeoutMs: withinMs }));
 
 /** For one join under this name, within an hour. */
 export async function tokenFor(w: AgentWork, name: string): Promise<string> {

@@ -1,6 +1,6 @@
 /** Steps 8 to 11: the daemons find each other, vote, and the store gets its first rows. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { InitialiseCluster } from "@aether/core/internal/cluster/cluster/commands";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Api, MemberAnswer, Written } from "../../base/context/api.ts";
 import { provider } from "../../base/provider/provider-call.ts";
@@ -56,7 +56,7 @@ export async function discoverPeers(b: Bootstrap, identity: Identity): Promise<D
 const peersText = (all: readonly Peer[]): string => all.map(({ name, address }) => `${name} ${address}`).join(", ");
 
 async function verifyPeer(peer: Peer, identity: Identity): Promise<void> {
-  const answer = await peer.api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs });
+  const answer = await clientOf(peer.api).health.member({ timeoutMs: askMs });
   if (answer.cluster.id === identity.clusterId && answer.node === peer.name) return;
   const message = `at ${peer.address} answers ${answer.node} of cluster ${answer.cluster.id}, ${peer.name} was expected`;
   throw new Failure(exit.failed, message, "end whatever runs there in its place");
@@ -67,7 +67,7 @@ export async function formConsensus(b: Bootstrap, identity: Identity, peers: Pee
   if (b.steps.journal.formed) return { result: null, detail: "already there" };
   const members = identity.nodes.map(({ name, member, address }) => ({ name, member, address }));
   const body = { cluster: { id: identity.clusterId, name: b.plan.name }, members };
-  await Promise.all(peers.all.map((peer) => peer.api.call("POST", apiPaths.cluster.bootstrap, { body, timeoutMs: b.waitMs })));
+  await Promise.all(peers.all.map((peer) => clientOf(peer.api).cluster.bootstrap({ body, timeoutMs: b.waitMs })));
   await b.steps.write({ formed: true });
   return { result: null, detail: counted(members.length, "first voter") };
 }
@@ -98,7 +98,7 @@ async function agreedLeader(peers: Peers): Promise<{ ready: MemberAnswer } | { w
 
 async function askMember(peer: Peer): Promise<MemberAnswer | null> {
   try {
-    return await peer.api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs });
+    return await clientOf(peer.api).health.member({ timeoutMs: askMs });
   } catch (error) {
     if (error instanceof Failure && error.code === exit.notReady) return null;
     throw error;
@@ -128,7 +128,7 @@ export async function submit(b: Bootstrap, api: Api, body: Record<string, unknow
   const say = (text: string): void => b.steps.say(text);
   return waitFor({ what: `${String(body["type"])} is committed`, withinMs: b.waitMs, everyMs: 100, say }, async () => {
     try {
-      return { ready: await api.call<Written>("POST", apiPaths.cluster.command, { body, idempotencyKey, timeoutMs: b.waitMs }) };
+      return { ready: await clientOf(api).cluster.command({ body, idempotencyKey, timeoutMs: b.waitMs }) };
     } catch (error) {
       const passing = error instanceof Failure && (error.code === exit.notReady || error.reason === "ambiguous");
       if (passing) return { waiting: error.message };

@@ -1,17 +1,17 @@
 /** The entrances that `[members] entrances` asks for on a local cluster. On machines each member opens its own. */
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";
+import { clientOf } from "../../base/context/client.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { ignoreOvertaken, submitCommand, type AgentWork } from "./agents.ts";
 
 const portsTried = 100;
 
 const listEntrances = async ({ connection: { api } }: AgentWork): Promise<readonly EntranceShown[]> =>
-  (await api.call<{ readonly entrances: readonly EntranceShown[] }>("GET", apiPaths.entrances.list)).entrances;
+  (await clientOf(api).entrances.list()).entrances;
 
 /** A node that is an entrance already keeps its settings. */
 export async function openLocalEntrances(w: AgentWork, nodes: readonly string[]): Promise<void> {

@@ -3,7 +3,7 @@ import { open } from "node:fs/promises";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { fatalSignalsLogged } from "@aether/cloud/internal/local/fatal-signal";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { instanceSpec } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
@@ -160,7 +160,7 @@ export async function failIfEnded(cloud: CloudProvider, cluster: string, names: 
 async function hear(connection: Connection, address: string): Promise<string | null> {
   const api = connection.member(address);
   try {
-    await api.call("GET", apiPaths.health.live, { timeoutMs: 1_000 });
+    await clientOf(api).health.live({ timeoutMs: 1_000 });
     return null;
   } catch (error) {
     if (error instanceof NoAccess) throw error;

@@ -9,9 +9,9 @@ import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { releaseInstance } from "@aether/cloud/internal/local/release";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { FinishedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
+import { clientOf } from "../../base/context/client.ts";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type JournalNode } from "../../base/home/journal.ts";
 import { ownName } from "../../base/pki/person.ts";
@@ -20,7 +20,6 @@ import { findSecret } from "../../base/pki/cluster-secret.ts";
 import { awaitDaemons } from "../provision/provision.ts";
 import { instanceSpec, localProvider } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
-import type { ClusterAnswer, MemberAnswer, NodesAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { saveContext, type Context } from "../../base/context/contexts.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
@@ -188,7 +187,7 @@ async function awaitLeadership(pending: GoingOn, context: Context, say: Report):
     const api = connection.member(node.address);
     const hint = "its log tells more: aetherd.log in its folder";
     const index = await waitFor({ what: `${node.name} leads`, withinMs: pending.withinMs, say, hint }, async () => {
-      const answer = await api.call<MemberAnswer>("GET", apiPaths.health.member);
+      const answer = await clientOf(api).health.member();
       if (answer.cluster.id === clusterId && answer.leader?.member === answer.member) return { ready: answer.applied };
       return { waiting: `it is ${answer.role}` };
     });
@@ -204,8 +203,8 @@ async function verifyCluster(pending: GoingOn, context: Context): Promise<StepOu
   const connection = await connectContext(context);
   try {
     const options = { timeoutMs: pending.withinMs };
-    const row = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get, options);
-    const { nodes } = await connection.api.call<NodesAnswer>("GET", apiPaths.nodes.list, options);
+    const row = await clientOf(connection.api).cluster.get(options);
+    const { nodes } = await clientOf(connection.api).nodes.list(options);
     const staying = nodes.filter(({ left }) => !left).map(({ name }) => name);
     if (row.clusterId !== clusterId || staying.length !== 1 || staying[0] !== node.name) {
       const message = `the cluster says that it is ${row.clusterId}, with ${staying.join(", ")}`;

@@ -2,8 +2,8 @@
  * Who of an old cluster may still live. A recovery from one disk is for a quorum that is lost for good, and this is what can be seen of that.
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
+import { clientOf } from "../../base/context/client.ts";
 import type { MemberAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
@@ -84,7 +84,7 @@ const askOver =
   (member: (address: string) => { call<A>(method: "GET", path: string, options: object): Promise<A> }): Ask =>
   async (address) => {
     try {
-      return await member(address).call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs });
+      return await clientOf(member(address)).health.member({ timeoutMs: askMs });
     } catch (error) {
       if (error instanceof Failure) return error;
       throw error;

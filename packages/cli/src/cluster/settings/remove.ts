@@ -1,15 +1,15 @@
-import type { Written } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { keyOf, settingPath, writeOptions } from "./setting.ts";
+import { keyOf, writeOptions } from "./setting.ts";
 
 /** `aether setting remove KEY`. */
 export const run: Run = async (call, shell) => {
   const key = keyOf(call);
   const connection = await connect(call, shell);
-  const written = await connection.api.call<Written>("DELETE", settingPath(key), writeOptions(call));
+  const written = await clientOf(connection.api).settings.remove(key, writeOptions(call));
   connection.close();
   printResult(call, shell, { key, ...written }, `removed ${key} (index ${written.index})`);
   return exit.done;

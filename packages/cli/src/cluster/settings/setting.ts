@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { settingKey } from "@aether/core/internal/kernel/grammar";
-import type { Api, CallOptions, SettingAnswer, SettingWritten } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api, CallOptions, SettingAnswer } from "../../base/context/api.ts";
 import type { ListRoute } from "../../base/context/list-items.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -29,7 +30,7 @@ export function writeOptions(call: Invocation): CallOptions {
 
 /** Writes, prints what is there now, and resolves with the exit code. */
 export async function setAndShow(api: Api, call: Invocation, shell: Shell, key: string, value: unknown): Promise<number> {
-  const setting = await api.call<SettingWritten>("PUT", settingPath(key), { body: { value }, ...writeOptions(call) });
+  const setting = await clientOf(api).settings.put(key, { ...writeOptions(call), body: { value } });
   const text = `${key} = ${shorten(showValue(setting.value))} (version ${setting.version}, index ${setting.index})\n`;
   shell.out(call.output === "json" ? `${JSON.stringify(setting)}\n` : text);
   return exit.done;

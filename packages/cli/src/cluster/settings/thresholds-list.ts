@@ -1,7 +1,7 @@
 /** `aether alert threshold list`: the six settings, then those of groups and single nodes. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { thresholdOf, thresholds } from "@aether/core/internal/cluster/setting/thresholds";
 import type { ThresholdList } from "@aether/core/internal/monitoring/threshold/routes";
+import { clientOf } from "../../base/context/client.ts";
 import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";
 import type { Api, SettingAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
@@ -10,7 +10,7 @@ import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { consistencyOf } from "../../base/terminal/stale.ts";
+import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { settingsRoute } from "./setting.ts";
 import { settingsPrinter } from "./table.ts";
@@ -22,10 +22,7 @@ const columns: readonly Column<ThresholdList["thresholds"][number]>[] = [
 ];
 
 const ofNode = withAlerts(async (api, call, shell) => {
-  const answer = await api.call<ThresholdList>(
-    "GET",
-    `${apiPaths.thresholds.ofNode(call.text("node") ?? "")}?${consistencyOf(call)}`,
-  );
+  const answer = await clientOf(api).thresholds.ofNode(call.text("node") ?? "", { query: readQuery(call) });
   printResult(call, shell, answer, renderTable(columns, answer.thresholds).trimEnd());
   return exit.done;
 });
@@ -56,8 +53,8 @@ async function read(api: Api, call: Invocation) {
     }
   }
   // Members before 0.5.0 have no such route.
-  const scoped = await api
-    .call<ThresholdList>("GET", `${apiPaths.thresholds.list}?${consistencyOf(call)}`)
+  const scoped = await clientOf(api)
+    .thresholds.list({ query: readQuery(call) })
     .catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
     });

@@ -1,9 +1,9 @@
 /** `aether alert threshold set|unset`. That warning stays below critical is the cluster's own rule. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { thresholdOf, thresholds, type Threshold } from "@aether/core/internal/cluster/setting/thresholds";
+import { clientOf } from "../../base/context/client.ts";
 import { scopeOf } from "../../monitoring/alerts/scope.ts";
 import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";
-import type { Api, Written } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -20,10 +20,7 @@ export const run: Run = async (call, shell) => {
   }
   if (scope === undefined) return setForAll(call, shell, key, value);
   return withAlerts(async (api) => {
-    const { index } = await api.call<Written>("PUT", apiPaths.thresholds.set(scope, key), {
-      body: { value },
-      ...writeOptions(call),
-    });
+    const { index } = await clientOf(api).thresholds.set(scope, key, { ...writeOptions(call), body: { value } });
     printResult(call, shell, { key, value, scope, index }, `${key} = ${value} for ${printable(scope)} (index ${index})`);
     if (await isUnknownNode(api, call)) shell.err(`note: there is no agent ${call.text("node")} now\n`);
     return exit.done;
@@ -35,7 +32,7 @@ export const unset: Run = async (call, shell) => {
   const [{ key, default: value }, scope] = [thresholdNamed(call), scopeOf(call)];
   if (scope === undefined) return setForAll(call, shell, key, value);
   return withAlerts(async (api) => {
-    const { index } = await api.call<Written>("DELETE", apiPaths.thresholds.unset(scope, key), writeOptions(call));
+    const { index } = await clientOf(api).thresholds.unset(scope, key, writeOptions(call));
     printResult(call, shell, { key, scope, index }, `${printable(scope)} has no ${key} of its own any more (index ${index})`);
     return exit.done;
   })(call, shell);
@@ -46,7 +43,12 @@ export const shareOf = (text: string): number => Number(text.replace(/%$/, "e-2"
 
 async function isUnknownNode(api: Api, call: Invocation): Promise<boolean> {
   const node = call.text("node");
-  return node !== undefined && (await api.call("GET", apiPaths.thresholds.ofNode(node)).catch(() => null)) === null;
+  return (
+    node !== undefined &&
+    (await clientOf(api)
+      .thresholds.ofNode(node)
+      .catch(() => null)) === null
+  );
 }
 
 async function setForAll(call: Invocation, shell: Shell, key: string, value: number): Promise<number> {

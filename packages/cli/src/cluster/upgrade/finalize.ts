@@ -1,6 +1,5 @@
 /** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FinalizeAnswer } from "@aether/core/internal/cluster/upgrade/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { ClusterView } from "../../base/members/members.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -33,6 +32,6 @@ export async function finalize(call: Invocation, shell: Shell, { api }: Connecti
     `at feature level ${wanted} there is no way back to the version before`,
     call.switched("yes") || !shell.inIsTerminal,
   );
-  const { level } = await api.call<typeof FinalizeAnswer.Type>("POST", apiPaths.upgrades.finalize, { timeoutMs: 20_000 });
+  const { level } = await clientOf(api).upgrades.finalize({ timeoutMs: 20_000 });
   print(level, `${view.name} is at feature level ${level}`);
 }

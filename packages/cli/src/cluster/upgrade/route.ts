@@ -1,10 +1,10 @@
 /** How a release gets onto a member and is started there. Over its API, unless it is of the first release. */
 import { open } from "node:fs/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Trial } from "@aether/node/internal/cluster/upgrade/folder";
+import { clientOf } from "../../base/context/client.ts";
 import type { MemberView } from "../../base/members/members.ts";
-import type { Api, MemberAnswer } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Archive, Bundle } from "./bundles.ts";
 
@@ -39,10 +39,10 @@ export const overApi = (api: Api, { name, release }: MemberView): Route => ({
     const archive = await bundle.archive();
     await upload(api, archive, (percent) => say(`${name}: sending the bundle, ${percent} %`));
     say(`${name}: unpacking and testing it`);
-    await api.call("POST", apiPaths.upgrades.stage, { body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
+    await clientOf(api).upgrades.stage({ body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
   },
-  activate: (trial) => api.call("POST", apiPaths.upgrades.trial, { body: trial, timeoutMs: stagingMs }),
-  failure: async () => (await api.call<MemberAnswer>("GET", apiPaths.health.member)).release?.failed?.why ?? null,
+  activate: async (trial) => void (await clientOf(api).upgrades.trial({ body: trial, timeoutMs: stagingMs })),
+  failure: async () => (await clientOf(api).health.member()).release?.failed?.why ?? null,
 });
 
 const partBytesMin = 32 * 1024;
@@ -59,9 +59,7 @@ async function upload(api: Api, { file, sha256, bytes }: Archive, onPercent: (pe
       const { buffer, bytesRead } = await handle.read(Buffer.alloc(partBytes), 0, partBytes, offset);
       const began = performance.now();
       const options = { body: buffer.subarray(0, bytesRead), timeoutMs: partMs };
-      offset = (
-        await api.call<{ received: number }>("PUT", `${apiPaths.bundles.upload}?sha256=${sha256}&offset=${offset}`, options)
-      ).received;
+      offset = (await clientOf(api).bundles.upload({ query: { sha256, offset }, ...options })).received;
       const isFast = performance.now() - began < partMs / 10;
       partBytes = isFast ? Math.min(bundlePartBytesMax, 2 * partBytes) : Math.max(partBytesMin, partBytes / 2);
     }

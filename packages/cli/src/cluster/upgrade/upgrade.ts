@@ -1,5 +1,4 @@
 /** `aether cluster upgrade`: chooses the release, shows the plan, and records beginning and end in the log. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/cluster/upgrade/commands";
 import { randomUUID } from "node:crypto";
@@ -7,6 +6,7 @@ import { UpgradeStarted } from "@aether/core/internal/cluster/upgrade/events";
 import { type Release } from "@aether/core/internal/cluster/upgrade/release";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { clientOf } from "../../base/context/client.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
 import { readUpgrade, releaseName, renderUpgrade, runningId, upgradeStatus } from "../cluster/versions.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
@@ -167,8 +167,7 @@ async function carryOut(u: Upgrading, { to, bundles, back }: Target, hasWork: bo
   const { connection, shell, view, row, say, withinMs } = u;
   const isRecorded = (view.featureLevel ?? 1) >= UpgradeStarted.level && (hasWork || (row !== null && row.state !== "completed"));
   const record = async (command: () => Command): Promise<void> => {
-    if (isRecorded)
-      await connection.api.call("POST", apiPaths.cluster.command, { body: command(), idempotencyKey: randomUUID() });
+    if (isRecorded) await clientOf(connection.api).cluster.command({ body: command(), idempotencyKey: randomUUID() });
   };
   const onUpgraded = async (node: string, from: string): Promise<void> => {
     await record(() => RecordMemberUpgraded.of(view.name, { to: to.id, node, from }));

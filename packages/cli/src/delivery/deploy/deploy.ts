@@ -1,5 +1,3 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
@@ -7,7 +5,7 @@ import { declaredService } from "@aether/core/internal/delivery/blueprint/servic
 import { decodeToml } from "@aether/core/internal/config/toml-text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { requireLevel } from "../../base/context/require-level.ts";
@@ -118,9 +116,6 @@ async function submit(
     force: call.switched("force"),
     dryRun,
   };
-  const written = await connection.api.call<Written>("PUT", apiPaths.applications.deploy(name), {
-    body,
-    idempotencyKey: randomUUID(),
-  });
+  const written = await clientOf(connection.api).applications.deploy(name, once({ body }));
   return written.answer as DeployPlan;
 }

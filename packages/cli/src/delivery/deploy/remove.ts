@@ -1,5 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -24,8 +23,7 @@ export const run: Run = (call, shell) =>
       name,
       call.switched("yes"),
     );
-    for (const service of services)
-      await api.call("DELETE", apiPaths.applications.remove(service), { idempotencyKey: randomUUID() });
+    for (const service of services) await clientOf(api).applications.remove(service, once());
     const state = call.switched("detach")
       ? "being removed"
       : await followUntil(

@@ -1,10 +1,10 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { followToConclusion } from "./follow.ts";
-import { ofOneApplication, post, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { ofOneApplication, readServices, servicesNamed, withApplications } from "./targets.ts";
 
 /** `aether app rollback [NAME]`. */
 export const run: Run = (call, shell) =>
@@ -15,7 +15,7 @@ export const run: Run = (call, shell) =>
       deployment === null || isFinal(deployment.state) || deployment.state === "draining" ? [] : [deployment],
     );
     if (open.length > 0 && to === undefined) {
-      for (const { id } of ofOneApplication(open, call)) await post(api, apiPaths.deployments.rollback(id), {});
+      for (const { id } of ofOneApplication(open, call)) await clientOf(api).deployments.rollback(id, once({ body: {} }));
       return followToConclusion(
         following,
         open.map(({ id }) => id),
@@ -28,7 +28,7 @@ export const run: Run = (call, shell) =>
       throw usage("--to is a release of one service", `name one of ${services.map(({ name }) => name).join(", ")}`);
     const ids = [];
     for (const { name } of to === undefined ? releasedLast(services) : services) {
-      const { answer } = await post(api, apiPaths.applications.revert(name), { to });
+      const { answer } = await clientOf(api).applications.revert(name, once({ body: { to } }));
       ids.push((answer as { deployment: string }).deployment);
     }
     return followToConclusion(following, ids, "end");

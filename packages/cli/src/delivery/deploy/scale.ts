@@ -1,6 +1,6 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { totalMax } from "@aether/core/internal/delivery/release/release";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -9,7 +9,7 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
-import { post, readService, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { readService, readServices, servicesNamed, withApplications } from "./targets.ts";
 import { scaledText } from "./text.ts";
 
 const patienceMs = 600_000;
@@ -20,7 +20,7 @@ export const run: Run = (call, shell) =>
     const [{ api }, total = 0] = [connection, call.integer("instances")];
     if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
     const name = await serviceMeant(api, call.arg("service"));
-    await post(api, apiPaths.applications.scale(name), { total, floor: total, cause: call.text("reason") ?? "set by hand" });
+    await clientOf(api).applications.scale(name, once({ body: { total, floor: total, cause: call.text("reason") ?? "set by hand" } }));
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)

@@ -1,7 +1,7 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
 import type { Judgement } from "@aether/core/internal/delivery/deployment/judge";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -44,9 +44,7 @@ export const run: Run = (call, shell) =>
 
 async function readStatus(api: Api, id: string): Promise<Status> {
   const deployment = await readDeployment(api, id);
-  const traffic = isFinal(deployment.state)
-    ? null
-    : await orNull(api.call<{ judgement: Judgement | null }>("GET", apiPaths.deployments.traffic(id)));
+  const traffic = isFinal(deployment.state) ? null : await orNull(clientOf(api).deployments.traffic(id));
   return { ...deployment, live: traffic?.judgement ?? null };
 }
 

@@ -1,8 +1,8 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { followToConclusion } from "./follow.ts";
-import { deploymentsNamed, ofOneApplication, post, withApplications } from "./targets.ts";
+import { deploymentsNamed, ofOneApplication, withApplications } from "./targets.ts";
 
 type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
 
@@ -16,7 +16,7 @@ export const run: Run = (call, shell) =>
       reason: call.text("reason"),
       ...(verb === "promote" && { full: call.switched("full"), force: call.switched("force") }),
     };
-    for (const { id } of addressed(all, verb)) await post(api, apiPaths.deployments[verb](id), body);
+    for (const { id } of addressed(all, verb)) await clientOf(api).deployments[verb](id, once({ body }));
     const waits = verb === "complete" || (verb !== "pause" && verb !== "rollback" && call.switched("wait"));
     const goal = verb === "rollback" ? "back" : waits ? "end" : "rest";
     return followToConclusion(

@@ -1,10 +1,10 @@
 /** From a name on the command line to services and deployments. */
-import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown, DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { allItems, type ListQuery, type ListRoute } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -25,17 +25,14 @@ export const withApplications = <A>(call: Invocation, shell: Shell, use: (connec
 
 export const readServices = async (api: Api, query: ListQuery = {}): Promise<readonly ServiceShown[]> =>
   (await allItems(api, servicesRoute, query)).items;
-export const readService = (api: Api, name: string): Promise<ServiceShown> => api.call("GET", apiPaths.applications.get(name));
-export const readDeployment = (api: Api, id: string): Promise<DeploymentShown> => api.call("GET", apiPaths.deployments.get(id));
+export const readService = (api: Api, name: string): Promise<ServiceShown> => clientOf(api).applications.get(name);
+export const readDeployment = (api: Api, id: string): Promise<DeploymentShown> => clientOf(api).deployments.get(id);
 
 /** Of one service, or of all. Oldest first. */
 export async function readDeployments(api: Api, service?: string): Promise<readonly DeploymentSummary[]> {
   const { items } = await allItems(api, deploymentsRoute, { prefix: service && `${service}.` });
   return items.toSorted((a, b) => a.requestedAt - b.requestedAt || a.release - b.release);
 }
-
-export const post = (api: Api, path: string, body: object): Promise<Written> =>
-  api.call("POST", path, { body, idempotencyKey: randomUUID() });
 
 /** An application's services, or one service. Without a name: all. `prefers` decides where both have the name. */
 export function servicesNamed(

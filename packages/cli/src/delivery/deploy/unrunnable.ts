@@ -1,9 +1,8 @@
 /** A deployment that no node of the cluster can ever run fails at once, and does not wait for its deadline. */
-import type { Sample } from "@aether/core/internal/cluster/agent/routes";
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown, DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -13,7 +12,6 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { post } from "./targets.ts";
 
 interface Deploying {
   readonly connection: Connection;
@@ -60,7 +58,7 @@ export async function giveUpIfUnrunnable(
   if (shown === null || shown.instances.length > 0 || reasons.length === 0) return;
   const hints = await Promise.all(reasons.map(async ({ reason }) => remedies[reason] ?? (await oversized(api, reason, shown))));
   if (hints.includes(undefined)) return;
-  await post(api, apiPaths.deployments.rollback(id), { reason: "no node can run it" });
+  await clientOf(api).deployments.rollback(id, once({ body: { reason: "no node can run it" } }));
   const lines = [`${id} is rolled back: no node can run it`, ...reasons.map(({ text }) => `  ${printable(text)}`)];
   throw new Failure(exit.failed, lines.join("\n"), [...new Set(hints)].join("; "));
 }
@@ -70,8 +68,7 @@ async function oversized(api: Api, reason: string, { spec }: WorkloadShown): Pro
   if (reason !== "cpu" && reason !== "memory") return undefined;
   const names = ((await orNull(readActiveAgents(api))) ?? []).map(({ name }) => name);
   if (names.length === 0 || names.length > samplesMax) return undefined;
-  const path = `${apiPaths.agents.telemetry}?names=${names.join(",")}`;
-  const { samples = [] } = (await orNull(api.call<{ readonly samples: readonly Sample[] }>("GET", path))) ?? {};
+  const { samples = [] } = (await orNull(clientOf(api).agents.telemetry({ query: { names: names.join(",") } }))) ?? {};
   const { cpuMillis, memoryBytes } = spec.template.resources;
   const tooSmall = samples.filter(({ telemetry }) => {
     const [has, asked] =

@@ -1,12 +1,12 @@
 /** `aether service feed set|list|remove`. */
 import { randomUUID } from "node:crypto";
 import { isIPv6 } from "node:net";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import type { FeedShown } from "@aether/core/internal/delivery/discovery/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { refuseMovedCredential } from "../../workloads/secret/moved-credential.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -45,10 +45,10 @@ const columns: readonly Column<FeedShown>[] = [
   { title: "TARGET", cell: ({ target }) => targetText(target) },
 ];
 
-const readFeed = (api: Api, name: string) => api.call<FeedShown>("GET", apiPaths.serviceFeeds.get(name)).catch(orNew);
+const readFeed = (api: Api, name: string) => clientOf(api).serviceFeeds.get(name).catch(orNew);
 
 export const list = withServices(async (api, call, shell) => {
-  const answer = await api.call<{ readonly feeds: readonly FeedShown[] }>("GET", apiPaths.serviceFeeds.list);
+  const answer = await clientOf(api).serviceFeeds.list();
   const table = renderTable(columns, answer.feeds, call.output === "wide", shell.columns).trimEnd();
   printResult(call, shell, answer, answer.feeds.length === 0 ? `there is no feed; ${help}` : table);
   for (const { name, fault } of answer.feeds) if (fault !== null) shell.err(`warning: ${name}: ${printable(fault)}\n`);
@@ -57,8 +57,9 @@ export const list = withServices(async (api, call, shell) => {
 
 export const set = withServices(async (api, call, shell) => {
   const name = nameOf(call, Name);
-  const body = targetOf(call, (await readFeed(api, name))?.target);
-  await api.call<Written>("PUT", apiPaths.serviceFeeds.set(name), { body, idempotencyKey: randomUUID() });
+  // The member names what is missing.
+const body = targetOf(call, (await readFeed(api, name))?.target) as FeedTarget;
+  await clientOf(api).serviceFeeds.set(name, once({ body }));
   const feed = await follow(api, call, `the feed stands, and is tried again; to try now: aether service feed set ${name}`);
   if (feed === null) throw new Failure(exit.notFound, `feed ${name} was removed meanwhile`, "see: aether service feed list");
   printResult(call, shell, feed, `feed ${name} is ${feed.state}: ${targetText(feed.target)}`);
@@ -67,8 +68,10 @@ export const set = withServices(async (api, call, shell) => {
 
 export const remove = withServices(async (api, call, shell) => {
   const name = nameOf(call, Name);
-  const path = `${apiPaths.serviceFeeds.remove(name)}?force=${call.switched("force")}`;
-  const { index } = await api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() });
+  const { index } = await clientOf(api).serviceFeeds.remove(name, {
+    query: { force: `${call.switched("force")}` },
+    idempotencyKey: randomUUID(),
+  });
   const left = await follow(api, call, `it is tried again; to leave its records: aether service feed remove ${name} --force`);
   printResult(call, shell, { name, index }, `feed ${name} is ${left === null ? "removed" : "being removed"}`);
   return exit.done;

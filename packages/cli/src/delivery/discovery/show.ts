@@ -4,6 +4,7 @@ import { addressText } from "@aether/core/internal/kernel/address";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { ServiceShown, ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
+import { clientOf } from "../../base/context/client.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -56,11 +57,13 @@ export const show = withServices(async (api, call, shell) => {
     Name,
     typed.toLowerCase().replace(/\.service(?:\.aether\.?)?$/, ""),
   );
-  const service = await api.call<ServiceShown>("GET", apiPaths.services.get(name)).catch(async (error: unknown) => {
-    if (!(error instanceof Failure) || !error.message.startsWith("there is no service")) throw error;
-    const meant = nearest(name, (await allItems(api, servicesRoute, { limit: 5_000 })).items.map(servicesRoute.idOf));
-    throw meant == null ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
-  });
+  const service = await clientOf(api)
+    .services.get(name)
+    .catch(async (error: unknown) => {
+      if (!(error instanceof Failure) || !error.message.startsWith("there is no service")) throw error;
+      const meant = nearest(name, (await allItems(api, servicesRoute, { limit: 5_000 })).items.map(servicesRoute.idOf));
+      throw meant == null ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
+    });
   const facts = factLines({
     service: service.dnsName,
     ...(service.addresses !== undefined && { address: service.addresses.join(", ") }),

@@ -1,6 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -11,7 +9,7 @@ import { readEntrances, withEntrances } from "./entrances.ts";
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const [node, closed] = [call.arg("node"), !call.switched("detach")];
-    const { index } = await api.call<Written>("DELETE", apiPaths.entrances.close(node), { idempotencyKey: randomUUID() });
+    const { index } = await clientOf(api).entrances.close(node, once());
     const hint = `the order stands; see: aether node show ${node}`;
     if (closed)
       await waitFor(

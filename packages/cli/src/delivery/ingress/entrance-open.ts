@@ -1,8 +1,7 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
-import type { Api, ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { requireLevel } from "../../base/context/require-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -35,12 +34,12 @@ export const run: Run = (call, shell) => {
 };
 
 async function open(api: Api, call: Invocation, nodes: readonly string[]): Promise<void> {
-  const isLocal = (await api.call<ClusterAnswer>("GET", apiPaths.cluster.get)).provider === "local";
+  const isLocal = (await clientOf(api).cluster.get()).provider === "local";
   const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
   for (const node of nodes) {
     const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : machineDefaults));
     await requireLevel(api, 6, ...level6Flags(settings));
-    await api.call("PUT", apiPaths.entrances.open(node), { body: settings, idempotencyKey: randomUUID() });
+    await clientOf(api).entrances.open(node, once({ body: settings }));
     all.set(node, settings);
   }
 }

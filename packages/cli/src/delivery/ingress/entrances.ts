@@ -1,6 +1,6 @@
 /** What the commands about traffic share. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -17,8 +17,7 @@ export const withEntrances = (
   use: (connection: Connection) => Promise<number>,
 ): Promise<number> => withFeature("entrances", call, shell, use, 4);
 
-export const readEntrances = (api: Api) =>
-  api.call<{ readonly index: number; readonly entrances: readonly EntranceShown[] }>("GET", apiPaths.entrances.list);
+export const readEntrances = (api: Api) => clientOf(api).entrances.list();
 
 const columns: readonly Column<EntranceShown>[] = [
   { title: "NODE", cell: ({ node }) => node },

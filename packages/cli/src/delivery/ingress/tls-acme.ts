@@ -1,7 +1,7 @@
-import { randomUUID, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -15,7 +15,7 @@ export const run: Run = async (call, shell) => {
   if (!directory.startsWith("https://")) throw usage("the directory must be an https URL", "see: aether ingress tls acme --help");
   const ca = file === undefined ? null : await authoritiesIn(file);
   return withEntrances(call, shell, async ({ api }) => {
-    await api.call("PUT", apiPaths.tls.setAcme, { body: { directory, email, ca }, idempotencyKey: randomUUID() });
+    await clientOf(api).tls.setAcme(once({ body: { directory, email, ca } }));
     printResult(call, shell, { directory, email }, `routes with tls = "acme" get their certificates from ${directory}`);
     return exit.done;
   });

@@ -1,5 +1,5 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { HostCertificate } from "@aether/core/internal/delivery/certificate/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -8,8 +8,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readEntrances, warnOf, withEntrances } from "./entrances.ts";
 
-export const readCertificates = (api: Api) =>
-  api.call<{ readonly certificates: readonly HostCertificate[] }>("GET", apiPaths.tls.list);
+export const readCertificates = (api: Api) => clientOf(api).tls.list();
 export const dayOf = (time: number | null): string => (time === null ? "-" : new Date(time).toISOString().slice(0, 10));
 
 const columns: readonly Column<HostCertificate>[] = [

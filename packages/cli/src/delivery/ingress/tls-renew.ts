@@ -1,5 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -12,7 +11,7 @@ import { dayOf, readCertificates } from "./tls-list.ts";
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const host = call.arg("host").toLowerCase();
-    await api.call("POST", apiPaths.tls.renew(host), { idempotencyKey: randomUUID() });
+    await clientOf(api).tls.renew(host, once());
     const waiting = { what: `${host} has a new certificate`, withinMs: call.duration("timeout") ?? 240_000, everyMs: 200 };
     const found = await waitFor(waiting, async () => {
       const one = (await readCertificates(api)).certificates.find((other) => other.host === host);

@@ -2,12 +2,12 @@
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { basename } from "node:path";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ParsedScaling } from "@aether/core/internal/delivery/blueprint/scaling";
 import { loadForecaster } from "@aether/core/internal/delivery/scaling/forecast";
 import { modelBytesMax, operatorNames } from "@aether/core/internal/delivery/scaling/onnx/model";
 import { BadModel } from "@aether/core/internal/delivery/scaling/onnx/protobuf";
 import type { ScalingPolicy } from "@aether/core/internal/delivery/scaling/policy";
+import { clientOf } from "../../base/context/client.ts";
 import { resolveArtifact, uploadArtifact } from "../../workloads/artifact/artifacts.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { usage, type Failure } from "../../base/terminal/failure.ts";
@@ -48,7 +48,7 @@ export async function pinnedPolicy(
     return { ...policy, model: uploads ? await uploadArtifact(connection, shell, path) : own };
   }
   const artifact = await resolveArtifact(connection, model.text);
-  const { fault } = await connection.api.call<{ fault: string | null }>("GET", apiPaths.scaling.model(artifact.digest));
+  const { fault } = await clientOf(connection.api).scaling.model(artifact.digest);
   if (fault !== null) throw refusal(model.text, fault);
   return { ...policy, model: artifact };
 }

@@ -1,5 +1,5 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
+import { clientOf } from "../../base/context/client.ts";
 import { poll } from "../../base/context/poll.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -15,7 +15,7 @@ export const run: Run = (call, shell) =>
     call,
     shell,
     async ({ api }) => {
-      const read = () => api.call<ScalingShown>("GET", apiPaths.scaling.get(call.arg("service").toLowerCase()));
+      const read = () => clientOf(api).scaling.get(call.arg("service").toLowerCase());
       const text = (shown: ScalingShown): string =>
         call.output === "json" ? `${JSON.stringify(shown)}\n` : scalingText(shown, shell.columns);
       if (!call.switched("watch")) {

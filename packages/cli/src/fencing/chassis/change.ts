@@ -2,12 +2,11 @@
 import { randomUUID } from "node:crypto";
 import * as Schema from "effect/Schema";
 import { GroupName } from "@aether/core/internal/kernel/labels";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { Manager, Slot, Vlan, Vlans } from "@aether/core/internal/fencing/chassis/events";
 import { parseRanges, rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
-import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { plainFingerprint, readCertificates } from "../../base/pki/device-trust.ts";
 import { refuseMovedCredential } from "../../workloads/secret/moved-credential.ts";
@@ -40,15 +39,17 @@ export const set: Run = (call, shell) =>
     if (missing.length > 0)
       throw usage(`chassis ${name} is new, and needs --${missing.join(", --")}`, "see: aether chassis set --help");
     if (before !== undefined) refuseMovedCredential(call, "password", before.url, body.url ?? "");
-    await api.call<Written>("PUT", apiPaths.chassis.set(name), { body, idempotencyKey: randomUUID() });
+    await clientOf(api).chassis.set(name, { body: body as Manager, idempotencyKey: randomUUID() });
     return report(call, shell, await follow(api, call, shell));
   });
 
 export const remove: Run = (call, shell) =>
   withFeature("chassis", call, shell, async ({ api }) => {
     const name = nameOf(call, GroupName);
-    const path = `${apiPaths.chassis.remove(name)}?force=${call.switched("force")}`;
-    const { index } = await api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() });
+    const { index } = await clientOf(api).chassis.remove(name, {
+      query: { force: `${call.switched("force")}` },
+      idempotencyKey: randomUUID(),
+    });
     printResult(call, shell, { name, index }, `chassis ${name} is removed`);
     return exit.done;
   });
@@ -62,7 +63,7 @@ export const changeVlans =
       const lists = await Promise.all(call.texts("vlans").map((word) => vlansOf(api, call, word)));
       const vlans = checked(call, "the VLANs", Vlans, lists.flat());
       const body = { slots, add: [], remove: [], [verb]: vlans };
-      await api.call<Written>("POST", apiPaths.chassis.changeVlans(name), { body, idempotencyKey: randomUUID() });
+      await clientOf(api).chassis.changeVlans(name, once({ body }));
       const whole = await follow(api, call, shell);
       const chassis = { ...whole, slots: whole.slots.filter(({ slot }) => slots.includes(slot)) };
       for (const { slot, others } of verb === "remove" ? chassis.slots : []) {
@@ -113,7 +114,7 @@ function numbersOf(call: Invocation, what: string, schema: Schema.Codec<number>,
 
 async function vlansOf(api: Api, call: Invocation, word: string): Promise<readonly number[]> {
   if (!/^[a-z0-9-]*[a-z][a-z0-9-]*$/i.test(word)) return numbersOf(call, "VLAN", Vlan, word);
-  const { vlan } = await api.call<TenantShown>("GET", apiPaths.tenants.get(word));
+  const { vlan } = await clientOf(api).tenants.get(word);
   if (vlan === null)
     throw new Failure(exit.rejected, `tenant ${word} has no VLAN`, `give it one: aether tenant set ${word} --vlan 20`);
   return [vlan];

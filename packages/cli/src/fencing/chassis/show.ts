@@ -1,8 +1,8 @@
 /** `aether chassis list|show`. */
 import { GroupName } from "@aether/core/internal/kernel/labels";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -31,11 +31,11 @@ const slotColumns: readonly Column<ChassisShown["slots"][number]>[] = [
   { title: "ADDED BY OTHERS", cell: ({ others }) => others.replaceAll(",", ", ") || "-", spare: 1 },
 ];
 
-export const readChassis = (api: Api, name: string): Promise<ChassisShown> => api.call("GET", apiPaths.chassis.get(name));
+export const readChassis = (api: Api, name: string): Promise<ChassisShown> => clientOf(api).chassis.get(name);
 
 export const list: Run = (call, shell) =>
   withFeature("chassis", call, shell, async ({ api }) => {
-    const answer = await api.call<{ readonly chassis: readonly ChassisShown[] }>("GET", apiPaths.chassis.list);
+    const answer = await clientOf(api).chassis.list();
     const table = renderTable(columns, answer.chassis, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, answer, answer.chassis.length === 0 ? "there is no chassis; see: aether chassis set --help" : table);
     return exit.done;

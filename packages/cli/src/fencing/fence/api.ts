@@ -1,10 +1,10 @@
 /** What the commands about fences ask of the cluster. */
-import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
-import type { Api, CallOptions, Written } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import type { ListRoute } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -15,13 +15,10 @@ import type { Shell } from "../../base/terminal/shell.ts";
 
 export const fencesRoute: ListRoute<FenceShown> = { path: apiPaths.fences.list, name: "fences", idOf: ({ node }) => node };
 
-export const readFence = (api: Api, node: string): Promise<FenceShown> => api.call("GET", apiPaths.fences.get(node));
-export const readLevels = (api: Api, node: string): Promise<LevelsShown> => api.call("GET", apiPaths.fences.levels(node));
+export const readFence = (api: Api, node: string): Promise<FenceShown> => clientOf(api).fences.get(node);
+export const readLevels = (api: Api, node: string): Promise<LevelsShown> => clientOf(api).fences.levels(node);
 export const readPower = (api: Api, node: string): Promise<PowerStatus> =>
-  api.call("GET", apiPaths.power.status(node), { timeoutMs: 30_000 });
-
-export const post = (api: Api, path: string, options: CallOptions = {}): Promise<Written> =>
-  api.call("POST", path, { ...options, idempotencyKey: randomUUID() });
+  clientOf(api).power.status(node, { timeoutMs: 30_000 });
 
 export async function withFences(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
   await withFeature(call.command.path[0] === "node" ? "power switches" : "fences", call, shell, ({ api }) => use(api));

@@ -1,16 +1,16 @@
 /** `aether fence cancel|lock|unlock`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { becauseOf, post, readFence, withNode } from "./api.ts";
+import { becauseOf, readFence, withNode } from "./api.ts";
 import { some } from "./text.ts";
 
 export const cancel: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
     const before = await readFence(api, node);
-    const { index, changed } = await post(api, apiPaths.fences.cancel(node), { body: becauseOf(call) });
+    const { index, changed } = await clientOf(api).fences.cancel(node, once({ body: becauseOf(call) }));
     noteOrder(before, shell);
     const { instances, contact } = before;
     const waiting = instances.length === 0 || contact === "reachable" ? "" : `; waiting for the node: ${some(instances)}`;
@@ -19,14 +19,14 @@ export const cancel: Run = (call, shell) =>
 
 export const lock: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
-    const { index, changed } = await post(api, apiPaths.fences.lock(node), { body: becauseOf(call) });
+    const { index, changed } = await clientOf(api).fences.lock(node, once({ body: becauseOf(call) }));
     noteOrder(await readFence(api, node), shell);
     printResult(call, shell, { node, index, changed }, `${node} is locked: if it dies, its singletons wait`);
   });
 
 export const unlock: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
-    const { index, changed } = await post(api, apiPaths.fences.unlock(node));
+    const { index, changed } = await clientOf(api).fences.unlock(node, once());
     printResult(call, shell, { node, index, changed }, `${node} ${changed ? "is unlocked" : "was not locked"}`);
   });
 

@@ -1,6 +1,6 @@
 import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { readNode } from "../../base/members/row.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -9,7 +9,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import { becauseOf, post, readFence, waitOutOutage, withNode } from "./api.ts";
+import { becauseOf, readFence, waitOutOutage, withNode } from "./api.ts";
 import { some } from "./text.ts";
 
 /** `aether fence confirm NODE`. */
@@ -27,7 +27,7 @@ export async function confirmOff(api: Api, node: string, call: Invocation, shell
         return { waiting: `waiting until ${node} has been silent for ${lostMs / 1_000} s, so that its lease is over` };
       if (performance.now() < silentBy) return { waiting: `${node} spoke a moment ago; waiting for it to fall silent` };
     }
-    const { index, changed } = await post(api, apiPaths.fences.confirm(node), { body });
+    const { index, changed } = await clientOf(api).fences.confirm(node, once({ body }));
     return { ready: { ...fence, index, changed } };
   };
   const first = await readFence(api, node);

@@ -1,6 +1,6 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
-import type { Api, HistoryAnswer } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { fenceStepText } from "../../base/history/fence-text.ts";
 import { readCarried } from "../../base/placement/read.ts";
@@ -14,7 +14,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import { becauseOf, fencesRoute, post, readFence, waitOutOutage, withFences, withNode } from "./api.ts";
+import { becauseOf, fencesRoute, readFence, waitOutOutage, withFences, withNode } from "./api.ts";
 import { nextText, some } from "./text.ts";
 
 /** `aether fence start NODE`, and `aether fence start --held POOL`. */
@@ -28,7 +28,7 @@ export const run: Run = (call, shell) => {
     const carried = counted((await readCarried(api, node)).instances.length, "instance");
     if (state !== "proven" || runsOn !== undefined)
       await confirmByName(shell, `this cuts the power of ${node} (${contact}, ${carried})`, node, call.switched("yes"));
-    const { index } = await post(api, apiPaths.fences.request(node), { body });
+    const { index } = await clientOf(api).fences.request(node, once({ body }));
     if (call.switched("detach")) return printResult(call, shell, { node, index }, `the fence of ${node} is requested`);
     const fence = await followFence(api, node, index, call, shell);
     requireProof(fence);
@@ -65,7 +65,7 @@ export async function fenceHeld(api: Api, pool: string, call: Invocation, shell:
   for (const { node, version } of held) {
     try {
       // A node that has come back while the person was thinking has another version.
-      const { index } = await post(api, apiPaths.fences.request(node), { body: becauseOf(call), ifVersion: version });
+      const { index } = await clientOf(api).fences.request(node, once({ body: becauseOf(call), ifVersion: version }));
       asked.push({ node, index });
     } catch (error) {
       if (!(error instanceof Failure) || error.code !== exit.rejected || error.reason === "forbidden") throw error;
@@ -86,7 +86,7 @@ async function followFence(api: Api, node: string, index: number, call: Invocati
   let from = index;
   const probe = async (): Promise<Probed<FenceShown>> => {
     const fence = await readFence(api, node);
-    const { entries } = await api.call<HistoryAnswer>("GET", `${apiPaths.log.history("fence", node)}?from=${from}`);
+    const { entries } = await clientOf(api).log.history("fence", node, { query: { from } });
     for (const entry of entries) {
       from = entry.index + 1;
       const steps = entry.events.filter(({ id }) => id === node).flatMap((event) => fenceStepText(event, entry) ?? []);

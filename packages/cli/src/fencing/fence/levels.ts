@@ -1,8 +1,7 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Level } from "@aether/core/internal/fencing/levels/levels";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -24,7 +23,7 @@ export async function levelsOperation(call: Invocation, shell: Shell): Promise<(
   const levels = file === undefined ? null : await (await import("./levels-file.ts")).readLevelsFile(file);
   return async (api, node) => {
     const declares = levels !== null || call.switched("default");
-    if (declares) await api.call("PUT", apiPaths.fences.setLevels(node), { body: { levels }, idempotencyKey: randomUUID() });
+    if (declares) await clientOf(api).fences.setLevels(node, once({ body: { levels } }));
     const shown = await readLevels(api, node);
     const status = await readPower(api, node).catch((error: unknown) => {
       if (!(error instanceof Failure)) throw error;

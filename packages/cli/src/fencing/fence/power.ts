@@ -1,7 +1,7 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { imageUrl } from "@aether/core/internal/fencing/power/image-url";
 import type { PowerRequest } from "@aether/core/internal/fencing/power/routes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { orNull, readCarried } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -15,7 +15,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import { post, readFence, readPower, waitOutOutage, withNode } from "./api.ts";
+import { readFence, readPower, waitOutOutage, withNode } from "./api.ts";
 import { powerActions } from "./commands.ts";
 
 /** `aether node power NODE ACTION`. */
@@ -66,7 +66,7 @@ function bootOrder(from: string): BootOrder {
   );
 }
 
-const readRequest = (api: Api, node: string): Promise<PowerRequest> => api.call("GET", apiPaths.power.request(node));
+const readRequest = (api: Api, node: string): Promise<PowerRequest> => clientOf(api).power.request(node);
 
 const verbOf = ({ action, boot }: PowerRequest): string =>
   boot === undefined ? action : boot.from === "eject" ? "eject" : "boot";
@@ -94,8 +94,8 @@ async function switchNode(api: Api, node: string, { action, boot }: Order, call:
   const what = `this ${words[action][0]} ${node} (${contact ?? "no node"}, ${counted(carried, "instance")})`;
   if (action !== "on" && action !== "eject") await confirmByName(shell, what, node, call.switched("yes"));
   const { index } = await (boot === undefined
-    ? post(api, apiPaths.power.set(node), { body: { action } })
-    : post(api, apiPaths.power.boot(node), { body: { boot } }));
+    ? clientOf(api).power.set(node, once({ body: { action } }))
+    : clientOf(api).power.boot(node, once({ body: { boot } })));
   if (action !== "off" && (state === "requested" || state === "unproven"))
     shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --reason TEXT\n`);
   else if (action === "reset" && carried > 0) shell.err("note: it has work, and 10 minutes to boot before a fence\n");

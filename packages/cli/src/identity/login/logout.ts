@@ -1,6 +1,6 @@
 /** `aether logout`. The context stays, so that `aether login` needs no arguments. */
 import { rm } from "node:fs/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext, givenEndpoint } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { NoAccess } from "../../base/context/https-api.ts";
@@ -25,7 +25,9 @@ export const run: Run = async (call, shell) => {
 export async function endLogin(context: Context): Promise<string | null> {
   try {
     const connection = await connectContext(context);
-    await connection.api.call("POST", apiPaths.logins.logout, { timeoutMs: 5_000 }).finally(() => connection.close());
+    await clientOf(connection.api)
+      .logins.logout({ timeoutMs: 5_000 })
+      .finally(() => connection.close());
     return null;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

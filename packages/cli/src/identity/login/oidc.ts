@@ -1,11 +1,10 @@
 /** `aether oidc set`, `show`, `check` and `remove`. */
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { roleText } from "@aether/core/internal/identity/login/grants";
 import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import type { Finding } from "@aether/core/internal/identity/login/routes";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -20,11 +19,6 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { homePath, readLines } from "../../base/terminal/text-file.ts";
 import { certificatesOf, pinsOf } from "./pins.ts";
-
-interface Changed {
-  readonly index: number;
-  readonly answer: { readonly ended: number };
-}
 
 export const set: Run = async (call, shell) => {
   let provider = await providerOf(call);
@@ -43,8 +37,8 @@ export const set: Run = async (call, shell) => {
       throw new Failure(exit.rejected, "a check failed, and nothing was changed", "correct it, or save it anyway with --force");
     // Puts the certificates of bootstrap on record, so that those who log in see them in `operator list`.
     await changeOperators(connection, shell.home, () => Promise.resolve());
-    const options = { body: provider, idempotencyKey: randomUUID() };
-    const { index, answer } = await connection.api.call<Changed>("PUT", apiPaths.oidc.set, options);
+    const options = once({ body: provider });
+    const { index, answer } = (await clientOf(connection.api).oidc.set(options)) as Changed;
     const command = await loginLine(connection);
     const ended = answer.ended === 0 ? "" : `ended ${counted(answer.ended, "login")} whose grant is gone\n`;
     printResult(call, shell, { index, ...answer, findings, command }, `${ended}${handOut(command)}`);
@@ -80,7 +74,7 @@ export const check: Run = (call, shell) =>
 export const remove: Run = (call, shell) =>
   withOidc(call, shell, async ({ api, context }) => {
     await confirmByName(shell, `this ends all logins to ${context.cluster.name}`, context.cluster.name, call.switched("yes"));
-    const { index, answer } = await api.call<Changed>("DELETE", apiPaths.oidc.remove, { idempotencyKey: randomUUID() });
+    const { index, answer } = (await clientOf(api).oidc.remove(once())) as Changed;
     printResult(call, shell, { index, ...answer }, `removed the provider; ended ${counted(answer.ended, "login")}`);
     return exit.done;
   });
@@ -135,16 +129,14 @@ async function readAuthorities(path: string): Promise<string> {
 }
 
 async function requireClientSecrets({ api }: Connection): Promise<void> {
-  const { featureLevel = 1 } = await api.call<{ featureLevel?: number }>("GET", apiPaths.health.member);
+  const { featureLevel = 1 } = await clientOf(api).health.member();
   if (featureLevel < 6)
     throw new Failure(exit.rejected, "--client-secret needs feature level 6", "see: aether cluster upgrade --help");
 }
 
-const savedProvider = async ({ api }: Connection): Promise<OidcProvider> =>
-  (await api.call<{ provider: OidcProvider }>("GET", apiPaths.oidc.get)).provider;
+const savedProvider = async ({ api }: Connection): Promise<OidcProvider> => (await clientOf(api).oidc.get()).provider;
 
-const findingsOf = ({ api }: Connection, body: OidcProvider) =>
-  api.call<{ node: string; findings: readonly Finding[] }>("POST", apiPaths.oidc.check, { body, timeoutMs: 20_000 });
+const findingsOf = ({ api }: Connection, body: OidcProvider) => clientOf(api).oidc.check({ body, timeoutMs: 20_000 });
 
 const hasFailed = (findings: readonly Finding[]): boolean => findings.some(({ result }) => result === "failed");
 

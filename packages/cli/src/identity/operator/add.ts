@@ -1,10 +1,9 @@
 import { qualified } from "@aether/core/internal/kernel/tenancy";
 import { daysMax } from "@aether/core/internal/kernel/person";
-import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../../base/context/client.ts";
 import { importHint, writeAccess } from "../../base/context/access-file.ts";
-import type { CertificateAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -17,7 +16,7 @@ import { changeOperators } from "./record.ts";
 /** `aether operator add NAME`. The private key is made here, and goes into the file only. */
 export const run: Run = async (call, shell) => {
   const name = checkedQualifiedName(qualified(call.arg("name"), call.text("tenant")));
-  const [role, days] = [call.text("role") ?? "operator", call.integer("days")];
+  const [role, days] = [(call.text("role") ?? "operator") as "operator" | "viewer", call.integer("days")];
   if (days !== undefined && (days < 1 || days > daysMax))
     throw usage(`--days ${days} is not from 1 to ${daysMax}`, "leave it out for access that lasts until it is revoked");
   const connection = await connect(call, shell);
@@ -30,10 +29,8 @@ export const run: Run = async (call, shell) => {
       privateKeyEncoding: { type: "pkcs8", format: "pem" },
     });
     const ca = await authorityOf(context.ca);
-    const options = { body: { name, role, days, publicKey }, idempotencyKey: randomUUID() };
-    const issued = await changeOperators(connection, shell.home, () =>
-      api.call<CertificateAnswer>("POST", apiPaths.operators.add, options),
-    );
+    const options = once({ body: { name, role, days, publicKey } });
+    const issued = await changeOperators(connection, shell.home, () => clientOf(api).operators.add(options));
     return { ...issued, key, ca, endpoints: context.endpoints };
   }).finally(() => connection.close());
   const until = new X509Certificate(certificate).validToDate.getTime();

@@ -1,7 +1,7 @@
 /** The cluster's record of people. Bootstrap signs before there is a log, so its certificates get there with the first change. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { LoginAnswer } from "@aether/core/internal/identity/login/routes";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
+import { clientOf } from "../../base/context/client.ts";
 import type { OperatorAnswer, OperatorsAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { bootstrapPeople, recordCertificates } from "../../base/context/renewal.ts";
@@ -19,13 +19,15 @@ export async function readOperators(connection: Connection, home: string): Promi
 
 /** Who is logged in. Members of earlier releases know no logins. */
 export const readLogins = ({ api }: Connection): Promise<readonly LoginAnswer[]> =>
-  api.call<{ logins: readonly LoginAnswer[] }>("GET", apiPaths.logins.list).then(
-    ({ logins }) => logins,
-    (error: unknown) => {
-      if (error instanceof Failure && error.reason === "not_found") return [];
-      throw error;
-    },
-  );
+  clientOf(api)
+    .logins.list()
+    .then(
+      ({ logins }) => logins,
+      (error: unknown) => {
+        if (error instanceof Failure && error.reason === "not_found") return [];
+        throw error;
+      },
+    );
 
 /** Brings the record up to date, then makes the change. */
 export async function changeOperators<A>(connection: Connection, home: string, change: () => Promise<A>): Promise<A> {
@@ -40,14 +42,16 @@ export async function changeOperators<A>(connection: Connection, home: string, c
 }
 
 const recorded = ({ api }: Connection): Promise<OperatorsAnswer> =>
-  api.call<OperatorsAnswer>("GET", apiPaths.operators.list).catch((error: unknown) => {
-    if (!(error instanceof Failure && error.reason === "not_found")) throw error;
-    throw new Failure(
-      exit.rejected,
-      "the members run a version that keeps no record of people",
-      "upgrade them: aether cluster upgrade",
-    );
-  });
+  clientOf(api)
+    .operators.list()
+    .catch((error: unknown) => {
+      if (!(error instanceof Failure && error.reason === "not_found")) throw error;
+      throw new Failure(
+        exit.rejected,
+        "the members run a version that keeps no record of people",
+        "upgrade them: aether cluster upgrade",
+      );
+    });
 
 /** A member signs a moment after the entry: that is no renewal. */
 const sameWithinMs = 3_600_000;

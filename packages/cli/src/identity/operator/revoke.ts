@@ -1,9 +1,7 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
 import { revokedTokensMax, type RevokedTokens } from "@aether/core/internal/identity/operator/tokens";
+import { clientOf, once } from "../../base/context/client.ts";
 import { membersBehind } from "../../base/members/behind.ts";
-import type { Written } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -17,9 +15,9 @@ export const run: Run = async (call, shell) => {
   try {
     const name = await nameOf(call.arg("name"), connection, shell.home);
     const login = loginIdOf(name);
-    const path = login === undefined ? apiPaths.operators.revoke(name) : apiPaths.logins.revoke(login);
-    const options = { body: { reason: call.text("reason") }, idempotencyKey: randomUUID() };
-    const revoke = () => connection.api.call<Written>("POST", path, options);
+    const options = once({ body: { reason: call.text("reason") } });
+    const { operators, logins } = clientOf(connection.api);
+    const revoke = () => (login === undefined ? operators.revoke(name, options) : logins.revoke(login, options));
     const { index, changed, answer } = await changeOperators(connection, shell.home, revoke);
     const { agentTokens = [], imageTokens = [] } = (answer ?? {}) as Partial<RevokedTokens>;
     const pending = await membersBehind(connection, shell.home, index);

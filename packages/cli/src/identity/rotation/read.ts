@@ -1,11 +1,11 @@
 /** The newest rotation, for commands that only show it or need its CAs. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { RotationAnswer, RotationShown } from "@aether/core/internal/identity/rotation/routes";
+import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 
 export const readRotation = async (api: Api, query = "", timeoutMs = 10_000): Promise<RotationShown | null> =>
-  (await api.call<typeof RotationAnswer.Type>("GET", apiPaths.rotation.get + query, { timeoutMs })).rotation;
+  (await clientOf(api).rotation.get({ query: Object.fromEntries(new URLSearchParams(query)), timeoutMs })).rotation;
 
 /** As the member that answers knows it. Null also when none answers, or it is of a release without rotations. */
 export const findRotation = (api: Api, timeoutMs?: number): Promise<RotationShown | null> =>

@@ -1,11 +1,10 @@
 /** `aether cluster rotate-secret`. The members carry a rotation through; this starts, follows, shortens or aborts it. */
-import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
 import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/internal/identity/rotation/transitions";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -46,7 +45,10 @@ export const run: Run = async (call, shell) => {
     const r = { call, shell, connection };
     const found = await readRotation(connection.api);
     if (mode === "status" || (mode === "resume" && (found === null || !isRunning(found.phase)))) return show(r, found);
-    if (mode === "abort") return post(r, apiPaths.rotation.abort).then(async () => show(r, await readRotation(connection.api)));
+    if (mode === "abort")
+      return clientOf(connection.api)
+        .rotation.abort(once())
+        .then(async () => show(r, await readRotation(connection.api)));
     const running = found !== null && isRunning(found.phase) ? found : null;
     if (mode === "finish") await finish(r, running);
     else if (running === null) await start(r, given, overlapMs);
@@ -55,10 +57,6 @@ export const run: Run = async (call, shell) => {
   };
   return withFeature("rotations of the cluster secret", call, shell, use, 4);
 };
-
-/** The starts and ends of a rotation may be repeated, so any member may be asked again. */
-const post = ({ connection }: Rotating, path: string, body?: object): Promise<unknown> =>
-  connection.api.call("POST", path, { body, idempotencyKey: randomUUID() });
 
 async function start(r: Rotating, given: string | undefined, overlapMs: number): Promise<void> {
   const { call, shell, connection } = r;
@@ -69,7 +67,9 @@ async function start(r: Rotating, given: string | undefined, overlapMs: number):
   const { secret, file, discardUnless } = await prepareSecret(shell.home, name, given);
   try {
     // Only people on record get a new certificate.
-    await changeOperators(connection, shell.home, () => post(r, apiPaths.rotation.start, { secret, overlapMs }));
+    await changeOperators(connection, shell.home, () =>
+      clientOf(r.connection.api).rotation.start(once({ body: { secret, overlapMs } })),
+    );
   } catch (error) {
     // A repeated request can be refused although the first was taken.
     if (error instanceof Failure && error.code === exit.rejected)
@@ -96,12 +96,13 @@ async function resume(r: Rotating, running: RotationShown, given: string | undef
   await changeOperators(r.connection, r.shell.home, () => Promise.resolve());
   const secret = given ?? (await findNewSecret(r.shell.home, name, running));
   const mayLackIt = running.phase === "distributing" || running.phase === "reissuing";
-  if (mayLackIt && secret !== undefined) await post(r, apiPaths.rotation.start, { secret, overlapMs: running.overlapMs });
+  if (mayLackIt && secret !== undefined)
+    await clientOf(r.connection.api).rotation.start(once({ body: { secret, overlapMs: running.overlapMs } }));
 }
 
 async function finish(r: Rotating, running: RotationShown | null): Promise<void> {
   if (running !== null) await confirm(r.shell, lossText(running), r.call.switched("yes"));
-  await changeOperators(r.connection, r.shell.home, () => post(r, apiPaths.rotation.finish));
+  await changeOperators(r.connection, r.shell.home, () => clientOf(r.connection.api).rotation.finish(once()));
 }
 
 /** Each answer also brings this context's own certificate along. */

@@ -1,5 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { post } from "../../fencing/fence/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { chosenReboot, followReboot, readReboot, summaryText, withReboots } from "./follow.ts";
@@ -8,7 +7,7 @@ import { chosenReboot, followReboot, readReboot, summaryText, withReboots } from
 export const run: Run = (call, shell) =>
   withReboots(call, shell, async (api) => {
     const id = await chosenReboot(api, call);
-    await post(api, apiPaths.reboots.cancel(id));
+    await clientOf(api).reboots.cancel(id, once());
     if (!call.switched("detach")) return followReboot(api, id, call, shell, "cancelled");
     const reboot = await readReboot(api, id);
     printResult(call, shell, reboot, summaryText(reboot));

@@ -1,6 +1,6 @@
 /** Reads reboots, and follows one to its end. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { RebootAnswer, RebootSummary } from "@aether/core/internal/maintenance/reboot/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -20,9 +20,8 @@ export async function withReboots(call: Invocation, shell: Shell, use: (api: Api
   return exit.done;
 }
 
-export const readReboot = (api: Api, id: string): Promise<RebootAnswer> => api.call("GET", apiPaths.reboots.get(id));
-export const readReboots = (api: Api): Promise<{ readonly reboots: readonly RebootSummary[] }> =>
-  api.call("GET", apiPaths.reboots.list);
+export const readReboot = (api: Api, id: string): Promise<RebootAnswer> => clientOf(api).reboots.get(id);
+export const readReboots = (api: Api): Promise<{ readonly reboots: readonly RebootSummary[] }> => clientOf(api).reboots.list();
 
 export async function chosenReboot(api: Api, call: Invocation): Promise<string> {
   const given = call.args["id"];

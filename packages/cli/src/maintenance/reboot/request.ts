@@ -1,7 +1,6 @@
-import { randomBytes, randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { randomBytes } from "node:crypto";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -37,10 +36,7 @@ export const run: Run = (call, shell) => {
     ].flat();
     await confirm(shell, printable(`this drains and reboots ${what.join(", ")}, ${atOnce} at a time`), call.switched("yes"));
     const id = randomBytes(4).toString("hex");
-    const { answer } = await api.call<Written>("PUT", apiPaths.reboots.request(id), {
-      body: { ...options, nodes },
-      idempotencyKey: randomUUID(),
-    });
+    const { answer } = await clientOf(api).reboots.request(id, once({ body: { ...options, nodes } }));
     const { nodes: total, silent } = answer as { readonly nodes: number; readonly silent: readonly string[] };
     if (silent.length > 0) shell.err(`note: left out, because they are silent: ${silent.join(", ")}\n`);
     const begun = `reboot ${id} has begun, with ${counted(total, "node")}`;

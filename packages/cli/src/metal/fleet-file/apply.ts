@@ -1,10 +1,9 @@
 /** The part of `aether apply` that takes fleet files and the cluster's own file. */
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
 import { allKinds, specsIn, type Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
 import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Written } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -78,9 +77,8 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
       here,
       call.output === "json" ? { ...shell, out: (text) => void printed.push(text) } : shell,
     );
-  const options = { body: { ...body, revision }, idempotencyKey: randomUUID(), timeoutMs };
-  const written =
-    dryRun || changes.length === 0 ? null : await connection.api.call<Written>("PUT", apiPaths.declarations.apply, options);
+  const options = once({ body: { ...body, revision }, timeoutMs });
+  const written = dryRun || changes.length === 0 ? null : await clientOf(connection.api).declarations.apply(options);
   const result = {
     revision,
     dryRun,
@@ -94,10 +92,10 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
   return exit.done;
 }
 
-async function planOf({ documents }: Files, body: object, { api }: Connection): Promise<FleetPlan> {
+async function planOf({ documents }: Files, body: { objects: Fleet; prune: boolean }, { api }: Connection): Promise<FleetPlan> {
   if (Buffer.byteLength(JSON.stringify(body)) > 2 ** 20)
     throw usage("the objects take more than 1 MiB, which no cluster holds", "declare fewer");
-  const plan = await api.call<FleetPlan>("POST", apiPaths.declarations.plan, { body, timeoutMs });
+  const plan = await clientOf(api).declarations.plan({ body, timeoutMs });
   if (plan.faults.length > 0)
     throw faultsFailure(
       plan.faults.map((fault) => placeFault(documents, fault) ?? fault),

@@ -1,11 +1,9 @@
 /** `aether fleet export`. */
 import { stringify } from "smol-toml";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
-import type { Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
 import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
 import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
-import type { ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
 import { connect } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -19,7 +17,7 @@ const exportCluster: Run = async (call, shell) => {
     throw usage("--cluster prints TOML", "leave --format and --schema out");
   const connection = await connect(call, shell);
   try {
-    const configuration = configurationInForce(await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get));
+    const configuration = configurationInForce(await clientOf(connection.api).cluster.get());
     const head = "# Comments, and secrets that stood in the file itself, are not in the log.\n";
     printResult(call, shell, { configuration }, head + stringify(configuration).trimEnd());
     return exit.done;
@@ -37,13 +35,7 @@ const exportObjects: Run = async (call, shell) => {
     throw usage("-o json and --schema print JSON", "leave --format out");
   if (call.switched("schema")) shell.out(`${JSON.stringify(fleetJsonSchema(), null, 2)}\n`);
   else {
-    const { objects } = await withFeature(
-      "fleet files",
-      call,
-      shell,
-      ({ api }) => api.call<{ readonly objects: Fleet }>("GET", apiPaths.declarations.all),
-      5,
-    );
+    const { objects } = await withFeature("fleet files", call, shell, ({ api }) => clientOf(api).declarations.all(), 5);
     shell.out(exportFleet(objects, format));
   }
   return exit.done;

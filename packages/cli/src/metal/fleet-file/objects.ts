@@ -1,10 +1,10 @@
 /** `aether fleet class|profile|disk-policy|network list|show`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { GroupName } from "@aether/core/internal/kernel/labels";
 import type { SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { Declared } from "@aether/core/internal/metal/fleet-file/routes";
 import { keysOf } from "@aether/core/internal/metal/fleet-file/write";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { labelsText } from "../../base/nodes/profile.ts";
@@ -48,7 +48,7 @@ const cells: { readonly [K in Listed["kind"]]: Readonly<Record<string, (spec: Sp
 };
 
 const declaredObjects = async (api: Api, kind: Listed["kind"], timeoutMs = 10_000): Promise<readonly Declared[]> =>
-  (await api.call<{ readonly objects: readonly Declared[] }>("GET", apiPaths.declarations.list(kind), { timeoutMs })).objects;
+  (await clientOf(api).declarations.list(kind, { timeoutMs })).objects;
 
 export const completedNames = (
   kind: Listed["kind"],
@@ -83,13 +83,7 @@ export const show =
   ({ kind, noun, plural }: Listed): Run =>
   async (call, shell) => {
     const name = nameOf(call, GroupName);
-    const object = await withFeature(
-      plural,
-      call,
-      shell,
-      ({ api }) => api.call<Declared>("GET", apiPaths.declarations.get(kind, name)),
-      5,
-    );
+    const object = await withFeature(plural, call, shell, ({ api }) => clientOf(api).declarations.get(kind, name), 5);
     const facts = factLines({
       name,
       version: String(object.version),

@@ -1,10 +1,10 @@
 /** Image tokens. The secret is drawn here, and only its hash goes to the cluster. */
-import { randomUUID } from "node:crypto";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
-import type { Api, NodesAnswer } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
@@ -21,25 +21,21 @@ export const withImages = <A>(call: Invocation, shell: Shell, use: (connection: 
   withFeature("machines", call, shell, use, 5);
 
 /** A cluster that is too old, or a person who may not, learns it before anything is downloaded. */
-export const requireImageTokens = (api: Api): Promise<unknown> => api.call("GET", `${apiPaths.imageTokens.list}?limit=1`);
+export const requireImageTokens = (api: Api): Promise<unknown> => clientOf(api).imageTokens.list({ query: { limit: 1 } });
 
 export async function createToken({ api, context }: Connection, uses: number, ttlMs: number) {
   const { text, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
-  const options = { body: { hash, uses, ttlMs }, idempotencyKey: randomUUID() };
-  const { answer } = await api.call<{ readonly answer: { id: string; expires: number } }>(
-    "POST",
-    apiPaths.imageTokens.create,
-    options,
-  );
-  return { text, ...answer };
+  const options = once({ body: { hash, uses, ttlMs } });
+  const { answer } = await clientOf(api).imageTokens.create(options);
+  return { text, ...(answer as { id: string; expires: number }) };
 }
 
 export const revokeToken = (api: Api, id: string): Promise<unknown> =>
-  api.call("POST", apiPaths.imageTokens.revoke(id), { idempotencyKey: randomUUID() });
+  clientOf(api).imageTokens.revoke(id, once());
 
 /** Their ports for agents. */
 export async function memberAddresses(api: Api): Promise<readonly string[]> {
-  const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+  const { nodes } = await clientOf(api).nodes.list();
   return nodes.flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
 }
 

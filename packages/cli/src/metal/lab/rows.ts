@@ -1,7 +1,7 @@
 /** The lab's machines as the cluster knows them. */
-import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -19,17 +19,18 @@ export async function rowsOf(api: Api, boxes: readonly Box[]): Promise<readonly 
 
 /** Retires and forgets them, and gives their names. A node that answers gets some time to hand its work on. */
 export async function removeRows(api: Api, boxes: readonly Box[], say: (text: string) => void): Promise<readonly string[]> {
-  const post = (path: string, body?: object) => api.call("POST", path, { body, idempotencyKey: randomUUID() });
+  const { machines } = clientOf(api);
   const [removed, forceAt] = [[] as string[], performance.now() + drainMs];
   return waitFor({ what: "the machines are retired", withinMs: 2 * drainMs, everyMs: 300, say }, async () => {
     const rows = (await rowsOf(api, boxes)).filter((row) => row !== undefined);
     for (const { name, phase, link, request } of rows) {
       const serves = phase === "active" || phase === "draining";
       const force = !serves || link !== "reachable" || performance.now() > forceAt;
-      if (phase === "retired") await post(apiPaths.machines.forget(name)).then(() => removed.push(name));
-      else if (["installing", "installed", "rescue"].includes(phase)) await post(apiPaths.machines.fail(name), { reason });
+      if (phase === "retired") await machines.forget(name, once()).then(() => removed.push(name));
+      else if (["installing", "installed", "rescue"].includes(phase))
+        await machines.fail(name, once({ body: { reason } }));
       else if (!serves || request?.reason !== reason || request.force !== force)
-        await post(apiPaths.machines.retire(name), { keepDisks: true, force, reason });
+        await machines.retire(name, once({ body: { keepDisks: true, force, reason } }));
     }
     return rows.length === 0 ? { ready: removed.toSorted() } : { waiting: `retiring ${rows.map(({ name }) => name).join(", ")}` };
   });

@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import type { MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -19,7 +20,7 @@ export function readMachine(api: Api, given: string, stale = false): Promise<Mac
   const name = given.toLowerCase();
   if (!nodeName.pattern.test(name))
     throw usage(`${JSON.stringify(given.slice(0, 64))} is no name of a machine`, "see: aether machine list");
-  return api.call("GET", apiPaths.machines.get(name) + (stale ? "?consistency=stale" : ""));
+  return clientOf(api).machines.get(name, { query: { consistency: stale ? "stale" : undefined } });
 }
 
 export async function withMachines(call: Invocation, shell: Shell, use: (api: Api) => Promise<unknown>): Promise<number> {

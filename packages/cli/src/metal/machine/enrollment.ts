@@ -1,7 +1,7 @@
 /** `aether fleet enrollment list` and `explain`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { EnrollmentRule, FixedNode } from "@aether/core/internal/metal/objects/enrollment";
 import type { Explanation } from "@aether/core/internal/metal/machine/shapes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -40,8 +40,7 @@ const columns: readonly Column<Row>[] = [
 
 export const list: Run = (call, shell) =>
   withMachines(call, shell, async (api) => {
-    const read = async <S>(kind: string) =>
-      (await api.call<{ readonly objects: readonly Declared<S>[] }>("GET", apiPaths.declarations.list(kind))).objects;
+    const read = async <S>(kind: string) => (await clientOf(api).declarations.list(kind)).objects as readonly Declared<S>[];
     const [nodes, unsorted] = await Promise.all([read<FixedNode>("nodes"), read<EnrollmentRule>("rules")]);
     const rules = unsorted.toSorted((a, b) => b.spec.priority - a.spec.priority);
     const table = renderTable(columns, [...nodes, ...rules], call.output === "wide", shell.columns).trimEnd();
@@ -88,6 +87,6 @@ export function explanationText({ machine, rules, chosen, disks, assignment, wip
 
 export const explain: Run = (call, shell) =>
   withMachine(call, shell, async (api, { name }) => {
-    const explanation = await api.call<Explanation>("GET", apiPaths.machines.explain(name));
+    const explanation = await clientOf(api).machines.explain(name);
     printResult(call, shell, explanation, explanationText(explanation));
   });

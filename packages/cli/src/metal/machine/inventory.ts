@@ -1,12 +1,12 @@
 /** `aether machine inventory` and `inspect`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { changeText, contentText } from "@aether/core/internal/metal/hardware/changes";
 import { diskIds } from "@aether/core/internal/metal/hardware/identity";
 import type { Disk, Nic } from "@aether/core/internal/metal/hardware/inventory";
 import type { InventoryShown } from "@aether/core/internal/metal/machine/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
-import { post, waitOutOutage } from "../../fencing/fence/api.ts";
+import { waitOutOutage } from "../../fencing/fence/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -16,7 +16,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
-import { queryOf, withMachine } from "./api.ts";
+import { withMachine } from "./api.ts";
 import { Timeline } from "./timeline.ts";
 
 const cell = (text: string | undefined): string => printable(text || "-");
@@ -81,7 +81,7 @@ async function show(
   call: Invocation,
   shell: Shell,
 ): Promise<void> {
-  const shown = await api.call<InventoryShown>("GET", apiPaths.machines.inventory(name) + queryOf(query));
+  const shown = await clientOf(api).machines.inventory(name, { query });
   printResult(call, shell, shown, inventoryText(shown, shell.columns));
 }
 
@@ -94,7 +94,7 @@ export const inventory: Run = (call, shell) => {
 
 export const inspect: Run = (call, shell) =>
   withMachine(call, shell, async (api, { name, link, inventory: before }) => {
-    const { index } = await post(api, apiPaths.machines.inspect(name));
+    const { index } = await clientOf(api).machines.inspect(name, once());
     if (call.switched("detach")) return printResult(call, shell, { name, index }, `${name} is asked to read its hardware`);
     const timeline = new Timeline(name, index);
     const probe = async (): Promise<Probed<null>> =>

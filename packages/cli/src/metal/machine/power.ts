@@ -1,6 +1,5 @@
 /** `aether machine power` and `bmc`: the operations of nodes, under the name that the machine's switches have. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MachineSwitch } from "@aether/core/internal/metal/power/routes";
+import { clientOf } from "../../base/context/client.ts";
 import { confirmOff } from "../../fencing/fence/confirm.ts";
 import { levelsOperation } from "../../fencing/fence/levels.ts";
 import { powerOperation } from "../../fencing/fence/power.ts";
@@ -20,7 +19,7 @@ export const power: Run = (call, shell) => {
   if (action === "confirm-off") return withMachine(call, shell, (api, machine) => confirmOff(api, nodeOf(machine), call, shell));
   const operation = powerOperation(call, shell);
   return withMachine(call, shell, async (api, { name }) => {
-    const { target, switches } = await api.call<MachineSwitch>("GET", apiPaths.machinePower.switch(name));
+    const { target, switches } = await clientOf(api).machinePower.switch(name);
     if (switches === 0)
       throw new Failure(
         exit.rejected,
@@ -35,7 +34,7 @@ export const bmc: Run = async (call, shell) => {
   const operation = await levelsOperation(call, shell);
   return withMachine(call, shell, async (api, { name }) => {
     // It is refused where another box has the machine's name.
-    await api.call("GET", apiPaths.machinePower.switch(name));
+    await clientOf(api).machinePower.switch(name);
     await operation(api, name);
   });
 };

@@ -1,8 +1,8 @@
 /** A machine's events as lines, each with the time since the one before. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { eventCatalog } from "@aether/core/internal/catalog";
 import { describeEvent } from "@aether/core/internal/metal/machine/describe";
-import type { Api, EntryAnswer, HistoryAnswer } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api, EntryAnswer } from "../../base/context/api.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
@@ -24,8 +24,7 @@ export class Timeline {
 
   /** The entries that have not been told yet. */
   async news(api: Api): Promise<readonly EntryAnswer[]> {
-    const path = `${apiPaths.log.history("machine", this.#machine)}?limit=1000&from=${this.#index + 1}`;
-    return (await api.call<HistoryAnswer>("GET", path)).entries;
+    return (await clientOf(api).log.history("machine", this.#machine, { query: { limit: 1000, from: this.#index + 1 } })).entries;
   }
 
   /** The entry with this machine's events only, and its lines. */

@@ -1,8 +1,7 @@
 /** The commands that change a machine's phase. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { MachineDetail, WipePreview } from "@aether/core/internal/metal/machine/shapes";
-import type { Api } from "../../base/context/api.ts";
-import { post } from "../../fencing/fence/api.ts";
+import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api, Written } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -12,11 +11,10 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { queryOf, readMachine, withMachine, withMachines } from "./api.ts";
+import { readMachine, withMachine, withMachines } from "./api.ts";
 import { followMachines, type Asked, type Goal } from "./follow.ts";
 import { statusText, titleOf, wipesText } from "./text.ts";
 
-const paths = apiPaths.machines;
 const serves = ({ phase, request }: MachineDetail): boolean => (phase === "active" || phase === "draining") && request === null;
 const hasNode = ({ phase }: MachineDetail): boolean => ["active", "draining", "rescue", "reprovisioning"].includes(phase);
 const active: Goal = { what: "active", isReached: serves };
@@ -36,9 +34,7 @@ async function finish(api: Api, asked: readonly Asked[], goal: Goal | null, call
   }
 }
 
-async function ask(api: Api, name: string, path: (name: string) => string, body?: object): Promise<Asked> {
-  return { name, index: (await post(api, path(name), body && { body })).index };
-}
+const ask = async (name: string, written: Promise<Written>): Promise<Asked> => ({ name, index: (await written).index });
 
 export const approve: Run = (call, shell) =>
   withMachines(call, shell, async (api) => {
@@ -46,7 +42,7 @@ export const approve: Run = (call, shell) =>
     if (given.length > 1 && call.text("node") !== undefined)
       throw usage("--node names one machine's node", "approve them one by one");
     for (const name of given) names.add((await readMachine(api, name)).name);
-    for (const name of names) asked.push(await ask(api, name, paths.approve, choiceOf(call)));
+    for (const name of names) asked.push(await ask(name, clientOf(api).machines.approve(name, once({ body: choiceOf(call) }))));
     await finish(api, asked, active, call, shell);
   });
 
@@ -60,11 +56,11 @@ function forceOf(call: Invocation) {
 async function consentedDisks(
   api: Api,
   machine: MachineDetail,
-  query: object,
+  query: { readonly verb: "install" | "release" },
   call: Invocation,
   shell: Shell,
 ): Promise<readonly string[]> {
-  const { wipes, refusal } = await api.call<WipePreview>("GET", paths.wipes(machine.name) + queryOf({ ...query }));
+  const { wipes, refusal } = await clientOf(api).machines.wipes(machine.name, { query });
   // The command itself is refused, with a hint.
   if (refusal !== null) return [];
   shell.err(`disks of ${titleOf(machine)} that are wiped:\n${wipesText(wipes).join("\n") || "  none"}\n`);
@@ -80,20 +76,20 @@ async function consentedDisks(
 }
 
 const installing =
-  (path: (name: string) => string): Run =>
+  (verb: "install" | "reinstall"): Run =>
   (call, shell) =>
     withMachine(call, shell, async (api, before) => {
       const { pool, ...choice } = choiceOf(call);
       const options = { ...choice, pool, ...forceOf(call) };
-      const isRefused = path === paths.install && hasNode(before);
+      const isRefused = verb === "install" && hasNode(before);
       const disks = isRefused ? [] : await consentedDisks(api, before, { verb: "install", ...choice }, call, shell);
-      const asked = await ask(api, before.name, path, { ...options, disks });
+      const asked = await ask(before.name, clientOf(api).machines[verb](before.name, once({ body: { ...options, disks } })));
       const isReached = (now: MachineDetail) => serves(now) && now.system?.plan !== before.system?.plan;
       await finish(api, [asked], { what: "active with a new system", isReached }, call, shell);
     });
 
-export const install = installing(paths.install);
-export const reinstall = installing(paths.reinstall);
+export const install = installing("install");
+export const reinstall = installing("reinstall");
 
 export const release: Run = (call, shell) =>
   withMachine(call, shell, async (api, machine) => {
@@ -102,7 +98,7 @@ export const release: Run = (call, shell) =>
       disks: hasNode(machine) ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [],
     };
     const goal: Goal = { what: "released", isReached: ({ request, disks }) => request === null && disks === "clean" };
-    await finish(api, [await ask(api, machine.name, paths.release, body)], goal, call, shell);
+    await finish(api, [await ask(machine.name, clientOf(api).machines.release(machine.name, once({ body })))], goal, call, shell);
   });
 
 export const retire: Run = (call, shell) =>
@@ -112,23 +108,23 @@ export const retire: Run = (call, shell) =>
       throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
     const wipes = !keepDisks && hasNode(machine);
     const disks = wipes ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [];
-    const asked = await ask(api, machine.name, paths.retire, { ...options, keepDisks, disks });
+    const asked = await ask(machine.name, clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks } })));
     await finish(api, [asked], { what: "retired", isReached: ({ phase }) => phase === "retired" }, call, shell);
   });
 
 export const rescue: Run = (call, shell) =>
   withMachine(call, shell, async (api, { name }) => {
-    if (call.switched("end")) return finish(api, [await ask(api, name, paths.endRescue)], active, call, shell);
-    const asked = await ask(api, name, paths.rescue, { force: call.switched("force"), reason: call.text("reason") });
+    if (call.switched("end")) return finish(api, [await ask(name, clientOf(api).machines.endRescue(name, once()))], active, call, shell);
+    const asked = await ask(name, clientOf(api).machines.rescue(name, once({ body: { force: call.switched("force"), reason: call.text("reason") } })));
     await finish(api, [asked], { what: "in rescue", isReached: ({ phase }) => phase === "rescue" }, call, shell);
   });
 
 export const cancel: Run = (call, shell) =>
-  withMachine(call, shell, async (api, { name }) => finish(api, [await ask(api, name, paths.cancel)], null, call, shell));
+  withMachine(call, shell, async (api, { name }) => finish(api, [await ask(name, clientOf(api).machines.cancel(name, once()))], null, call, shell));
 
 export const fail: Run = (call, shell) =>
   withMachine(call, shell, async (api, { name }) =>
-    finish(api, [await ask(api, name, paths.fail, { reason: call.text("reason") })], null, call, shell),
+    finish(api, [await ask(name, clientOf(api).machines.fail(name, once({ body: { reason: call.text("reason") } })))], null, call, shell),
   );
 
 export const forget: Run = (call, shell) =>
@@ -136,14 +132,14 @@ export const forget: Run = (call, shell) =>
     printResult(
       call,
       shell,
-      await ask(api, name, paths.forget),
+      await ask(name, clientOf(api).machines.forget(name, once())),
       `${name} is forgotten; if it boots the image, it is discovered again`,
     ),
   );
 
 export const adopt: Run = (call, shell) =>
   withMachines(call, shell, async (api) => {
-    const { index, answer } = await post(api, paths.adopt(await nodeNamed(api, call.arg("node"))));
+    const { index, answer } = await clientOf(api).machines.adopt(await nodeNamed(api, call.arg("node")), once());
     const { machine: name } = answer as { readonly machine: string };
     if (!call.switched("detach"))
       await waitFor(

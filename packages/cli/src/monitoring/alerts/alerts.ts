@@ -1,18 +1,9 @@
 /** `aether alert list|show|history|ack` and `aether alert silence …`. */
-import { randomUUID } from "node:crypto";
 import { alertsLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
-import type {
-  AlertDetail,
-  AlertHistory,
-  AlertList,
-  AlertShown,
-  EpisodeShown,
-  SilenceList,
-  SilenceShown,
-} from "@aether/core/internal/monitoring/alert/shapes";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { AlertShown, EpisodeShown, SilenceShown } from "@aether/core/internal/monitoring/alert/shapes";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
-import type { Api, MemberAnswer, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -20,7 +11,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Paint, Shell } from "../../base/terminal/shell.ts";
-import { consistencyOf } from "../../base/terminal/stale.ts";
+import { readQuery } from "../../base/terminal/stale.ts";
 import { spanOf } from "../../base/terminal/span.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { hinted, nearRule } from "./near-names.ts";
@@ -45,12 +36,9 @@ const table = <Row>(
 ): string => (rows.length === 0 ? ifNone : renderTable(columns, rows, call.output === "wide", shell.columns).trimEnd());
 
 export const list = withAlerts(async (api, call, shell) => {
-  const answer = await api.call<AlertList>("GET", `${apiPaths.alerts.list}?${consistencyOf(call)}`);
+  const answer = await clientOf(api).alerts.list({ query: readQuery(call) });
   // Below the level nothing is judged, which must not read as good news.
-  if (
-    answer.alerts.length === 0 &&
-    ((await api.call<MemberAnswer>("GET", apiPaths.health.member)).featureLevel ?? 1) < alertsLevel
-  )
+  if (answer.alerts.length === 0 && ((await clientOf(api).health.member()).featureLevel ?? 1) < alertsLevel)
     throw new Failure(
       exit.rejected,
       `alerts need feature level ${alertsLevel}, and this cluster is below it`,
@@ -75,7 +63,7 @@ const lasted = ({ since, resolved }: EpisodeShown): string =>
 
 export const show = withAlerts(async (api, call, shell) => {
   const alert = await named(api, call)
-    .then((id) => api.call<AlertDetail>("GET", `${apiPaths.alerts.get(id)}?${consistencyOf(call)}`))
+    .then((id) => clientOf(api).alerts.get(id, { query: readQuery(call) }))
     .catch(hinted(() => nearRule(api, patternOf(call))));
   const { id, severity, summary, since, resolved, acknowledged, next, subjects, silences, episodes, flapping } = alert;
   const note = (text: string): string => (text === "" ? "" : `: ${text}`);
@@ -109,8 +97,8 @@ export const show = withAlerts(async (api, call, shell) => {
 });
 
 export const history = withAlerts(async (api, call, shell) => {
-  const query = new URLSearchParams({ pattern: call.args["alert"] ?? "*", limit: String(call.integer("limit") ?? 100) });
-  const answer = await api.call<AlertHistory>("GET", `${apiPaths.alerts.history}?${query.toString()}&${consistencyOf(call)}`);
+  const query = { pattern: call.args["alert"] ?? "*", limit: call.integer("limit") ?? 100, ...readQuery(call) };
+  const answer = await clientOf(api).alerts.history({ query });
   const columns: readonly Column<EpisodeShown>[] = [
     { title: "SINCE", cell: ({ since }) => momentText(since) },
     { title: "LASTED", cell: lasted },
@@ -124,13 +112,13 @@ export const history = withAlerts(async (api, call, shell) => {
   return exit.done;
 });
 
-type Matched = Written & { readonly answer: { readonly alerts: readonly string[]; readonly until?: number } };
+type Matched = { readonly index: number; readonly answer: { readonly alerts: readonly string[]; readonly until?: number } };
 
 export const ack = withAlerts(async (api, call, shell) => {
-  const options = { body: { note: call.text("reason") ?? "" }, idempotencyKey: randomUUID() };
-  const { answer, index } = await api
-    .call<Matched>("POST", apiPaths.alerts.acknowledge(patternOf(call)), options)
-    .catch(hinted(() => nearRule(api, patternOf(call))));
+  const options = once({ body: { note: call.text("reason") ?? "" } });
+  const { answer, index } = (await clientOf(api)
+    .alerts.acknowledge(patternOf(call), options)
+    .catch(hinted(() => nearRule(api, patternOf(call))))) as Matched;
   printResult(call, shell, { ...answer, index }, `acknowledged ${printable(someOf(answer.alerts, 5))}`);
   return exit.done;
 });
@@ -138,10 +126,7 @@ export const ack = withAlerts(async (api, call, shell) => {
 export const silence = withAlerts(async (api, call, shell) => {
   const forMs = spanOf("for", call.text("for") ?? "1h", 30 * 86_400_000);
   const [pattern, body] = [patternOf(call), { forMs, because: call.text("reason") ?? "" }];
-  const { answer, index } = await api.call<Matched>("PUT", apiPaths.alerts.silence(pattern), {
-    body,
-    idempotencyKey: randomUUID(),
-  });
+  const { answer, index } = (await clientOf(api).alerts.silence(pattern, once({ body }))) as Matched;
   const words = `${pattern} is silenced until ${momentText(answer.until ?? 0)} UTC; it matches ${counted(answer.alerts.length, "alert")} now`;
   printResult(call, shell, { pattern, ...answer, index }, words);
   if (answer.alerts.length === 0) await noteNearRule(api, pattern, shell);
@@ -150,13 +135,13 @@ export const silence = withAlerts(async (api, call, shell) => {
 
 export const unsilence = withAlerts(async (api, call, shell) => {
   const pattern = patternOf(call);
-  const { index } = await api.call<Written>("DELETE", apiPaths.alerts.unsilence(pattern), { idempotencyKey: randomUUID() });
+  const { index } = await clientOf(api).alerts.unsilence(pattern, once());
   printResult(call, shell, { pattern, index }, `the silence of ${pattern} has ended`);
   return exit.done;
 });
 
 export const silences = withAlerts(async (api, call, shell) => {
-  const answer = await api.call<SilenceList>("GET", `${apiPaths.alerts.silences}?${consistencyOf(call)}`);
+  const answer = await clientOf(api).alerts.silences({ query: readQuery(call) });
   const columns: readonly Column<SilenceShown>[] = [
     { title: "ALERTS", cell: ({ pattern }) => pattern },
     { title: "UNTIL", cell: ({ until }) => momentText(until) },
@@ -180,10 +165,10 @@ function patternOf(call: Invocation): string {
 async function named(api: Api, call: Invocation): Promise<string> {
   const pattern = patternOf(call);
   if (!pattern.includes("*")) return pattern;
-  const { alerts } = await api.call<AlertList>("GET", `${apiPaths.alerts.list}?${consistencyOf(call)}`);
+  const { alerts } = await clientOf(api).alerts.list({ query: readQuery(call) });
   const firing = alerts.filter(({ id }) => matches(pattern, id));
-  const past = `${apiPaths.alerts.history}?${new URLSearchParams({ pattern }).toString()}&${consistencyOf(call)}`;
-  const found = firing.length > 0 ? firing : (await api.call<AlertHistory>("GET", past)).episodes;
+  const query = { pattern, ...readQuery(call) };
+  const found = firing.length > 0 ? firing : (await clientOf(api).alerts.history({ query })).episodes;
   const ids = [...new Set(found.map(({ id }) => id))];
   const [first] = ids;
   if (first === undefined)

@@ -1,10 +1,10 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
+import { clientOf } from "../../base/context/client.ts";
 import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../../base/context/https-api.ts";
 import { staleNote } from "../../base/context/stale-reads.ts";
@@ -69,7 +69,7 @@ async function askVerdict(connection: Connection, { members, leader }: ClusterVi
     .toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader) || (b.applied ?? 0) - (a.applied ?? 0));
   for (const { address } of ranked) {
     try {
-      return await connection.member(address ?? "").call<Verdict>("GET", apiPaths.verdict.get, { timeoutMs: 2_000 });
+      return await clientOf(connection.member(address ?? "")).verdict.get({ timeoutMs: 2_000 });
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
     }

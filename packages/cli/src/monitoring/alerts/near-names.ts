@@ -1,8 +1,6 @@
 /** "Did you mean" for the names of rules and receivers. */
 import { ruleOf } from "@aether/core/internal/monitoring/alert/names";
-import type { RuleList } from "@aether/core/internal/monitoring/alert-rule/routes";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ReceiverList } from "@aether/core/internal/monitoring/receiver/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
@@ -19,11 +17,11 @@ export function didYouMean(name: string, known: readonly { readonly name: string
 export async function nearRule(api: Api, pattern: string): Promise<string | undefined> {
   const rule = ruleOf(pattern);
   if (rule.includes("*")) return undefined;
-  return didYouMean(rule, (await api.call<RuleList>("GET", `${apiPaths.alertRules.list}?consistency=stale`)).rules);
+  return didYouMean(rule, (await clientOf(api).alertRules.list({ query: { consistency: "stale" } })).rules);
 }
 
 export const nearReceiver = async (api: Api, name: string): Promise<string | undefined> =>
-  didYouMean(name, (await api.call<ReceiverList>("GET", `${apiPaths.receivers.list}?consistency=stale`)).receivers);
+  didYouMean(name, (await clientOf(api).receivers.list({ query: { consistency: "stale" } })).receivers);
 
 /** For `catch`: gives a "not found" the better hint, if there is one. */
 export const hinted =

@@ -1,19 +1,19 @@
 /** `aether alert receiver …` and `aether alert receiver test`. */
-import { randomUUID, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import type * as Schema from "effect/Schema";
 import { RuleName } from "@aether/core/internal/monitoring/alert/events";
 import { asPattern } from "@aether/core/internal/monitoring/alert/names";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ReceiverList, ReceiverShown } from "@aether/core/internal/monitoring/receiver/routes";
+import type { ReceiverShown } from "@aether/core/internal/monitoring/receiver/routes";
 import { ReceiverSpec, Target } from "@aether/core/internal/monitoring/receiver/target";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { consistencyOf } from "../../base/terminal/stale.ts";
+import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLines } from "../../base/terminal/text-file.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -52,11 +52,10 @@ const columns: readonly Column<ReceiverShown>[] = [
   { title: "TO", cell: ({ target }) => printable(targetText(target)), long: "cut" },
 ];
 
-const readReceivers = async (api: Api): Promise<readonly ReceiverShown[]> =>
-  (await api.call<ReceiverList>("GET", apiPaths.receivers.list)).receivers;
+const readReceivers = async (api: Api): Promise<readonly ReceiverShown[]> => (await clientOf(api).receivers.list()).receivers;
 
 export const list = withAlerts(async (api, call, shell) => {
-  const answer = await api.call<ReceiverList>("GET", `${apiPaths.receivers.list}?${consistencyOf(call)}`);
+  const answer = await clientOf(api).receivers.list({ query: readQuery(call) });
   const table = renderTable(columns, answer.receivers, call.output === "wide", shell.columns).trimEnd();
   printResult(
     call,
@@ -93,7 +92,7 @@ export const set = withAlerts(async (api, call, shell) => {
     repeatMs: call.duration("repeat") ?? before?.repeatMs ?? 4 * 3_600_000,
   };
   if (body.groupMs > 3_600_000) throw usage("--group is at most 1h", help);
-  const { index } = await api.call<Written>("PUT", apiPaths.receivers.set(name), { body, idempotencyKey: randomUUID() });
+  const { index } = await clientOf(api).receivers.set(name, once({ body }));
   printResult(call, shell, { name, ...body, index }, `receiver ${name} is set; to try it: aether alert receiver test ${name}`);
   if (target.type === "webhook" && target.secret === undefined)
     shell.err("note: its requests are not signed; --secret signs them\n");
@@ -157,19 +156,18 @@ async function valueOf(call: Invocation, field: string): Promise<unknown> {
   );
 }
 
-const change = (method: "POST" | "DELETE", path: (name: string) => string, words: string) =>
+const change = (verb: "remove" | "pause" | "resume", words: string) =>
   withAlerts(async (api, call, shell) => {
     const name = nameOf(call, RuleName);
-    const { index } = await api
-      .call<Written>(method, path(name), { idempotencyKey: randomUUID() })
+    const { index } = await clientOf(api).receivers[verb](name, once())
       .catch(hinted(() => nearReceiver(api, name)));
     printResult(call, shell, { name, index }, `receiver ${name} ${words}`);
     return exit.done;
   });
 
-export const remove = change("DELETE", apiPaths.receivers.remove, "is removed");
-export const pause = change("POST", apiPaths.receivers.pause, "is paused");
-export const resume = change("POST", apiPaths.receivers.resume, "is told of alerts again");
+export const remove = change("remove", "is removed");
+export const pause = change("pause", "is paused");
+export const resume = change("resume", "is told of alerts again");
 
 export const test = withAlerts(async (api, call, shell) => {
   const active = async () =>
@@ -177,8 +175,8 @@ export const test = withAlerts(async (api, call, shell) => {
   const names = call.args["name"] === undefined ? await active() : [nameOf(call, RuleName)];
   if (names.length === 0) throw new Failure(exit.notFound, "there is no receiver to test", "see: aether alert receiver list");
   for (const name of names)
-    await api
-      .call<Written>("POST", apiPaths.receivers.test(name), { idempotencyKey: randomUUID() })
+    await clientOf(api)
+      .receivers.test(name, once())
       .catch(hinted(() => nearReceiver(api, name)));
   const waiting = {
     what: "the leader has sent the test",

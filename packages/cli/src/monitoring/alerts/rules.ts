@@ -3,18 +3,18 @@ import { randomUUID } from "node:crypto";
 import { RuleName } from "@aether/core/internal/monitoring/alert/events";
 import type { RuleSettings } from "@aether/core/internal/monitoring/alert-rule/events";
 import { kinds, settingsOfKind } from "@aether/core/internal/monitoring/alert-rule/kinds";
-import type { RuleList, RuleShown } from "@aether/core/internal/monitoring/alert-rule/routes";
+import type { RuleShown } from "@aether/core/internal/monitoring/alert-rule/routes";
 import { isPercent } from "@aether/core/internal/monitoring/alert-rule/wording";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { thresholdOf } from "@aether/core/internal/cluster/setting/thresholds";
 import { measureNames } from "@aether/core/internal/monitoring/telemetry/measures";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { consistencyOf } from "../../base/terminal/stale.ts";
+import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { nameOf } from "../../workloads/tenancy/change.ts";
 import { didYouMean, hinted, nearRule } from "./near-names.ts";
@@ -38,11 +38,10 @@ const columns: readonly Column<RuleShown>[] = [
   { title: "FIRES WHEN", cell: ({ about }) => printable(about), long: "wrap" },
 ];
 
-const readRules = async (api: Api): Promise<readonly RuleShown[]> =>
-  (await api.call<RuleList>("GET", apiPaths.alertRules.list)).rules;
+const readRules = async (api: Api): Promise<readonly RuleShown[]> => (await clientOf(api).alertRules.list()).rules;
 
 export const list = withAlerts(async (api, call, shell) => {
-  const answer = await api.call<RuleList>("GET", `${apiPaths.alertRules.list}?${consistencyOf(call)}`);
+  const answer = await clientOf(api).alertRules.list({ query: readQuery(call) });
   printResult(call, shell, answer, renderTable(columns, answer.rules, call.output === "wide", shell.columns).trimEnd());
   return exit.done;
 });
@@ -62,7 +61,7 @@ export const set = withAlerts(async (api, call, shell) => {
   const isKept = (key: string): boolean =>
     kind === undefined || settingsOfKind[kind].includes(key) || !Object.values(settingsOfKind).flat().includes(key);
   const body = { ...Object.fromEntries(Object.entries(before?.settings ?? {}).filter(([key]) => isKept(key))), ...changes };
-  const { index } = await api.call<Written>("PUT", apiPaths.alertRules.set(name), {
+  const { index } = await clientOf(api).alertRules.set(name, {
     body,
     ifVersion: before?.version ?? 0,
     idempotencyKey: randomUUID(),
@@ -77,8 +76,8 @@ export const set = withAlerts(async (api, call, shell) => {
 
 export const remove = withAlerts(async (api, call, shell) => {
   const name = nameOf(call, RuleName);
-  const { index } = await api
-    .call<Written>("DELETE", apiPaths.alertRules.remove(name), { idempotencyKey: randomUUID() })
+  const { index } = await clientOf(api)
+    .alertRules.remove(name, once())
     .catch(hinted(() => nearRule(api, `${name}:*`)));
   const builtIn = (await readRules(api)).some((rule) => rule.name === name);
   printResult(call, shell, { name, builtIn, index }, `rule ${name} ${builtIn ? "has its defaults again" : "is removed"}`);

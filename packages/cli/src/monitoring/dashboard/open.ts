@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { dashboardOriginOf, linkMs, linkOf, ttlMsMax } from "@aether/core/internal/identity/dashboard-login/protocol";
 import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
 import { personRoles } from "@aether/core/internal/kernel/person";
+import { clientOf } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { hasBrowser, openBrowser } from "../../identity/login/browser-flow.ts";
@@ -26,9 +26,7 @@ export const run: Run = async (call, shell) => {
   if (mustForward && body.direct === true) throw usage("--direct does not go with --forward or --port", "choose one way");
   const ask = async ({ api, context }: Connection) => ({
     context,
-    link: await api
-      .call<LinkAnswer>("POST", apiPaths.dashboard.link, { body, idempotencyKey: randomUUID() })
-      .catch(explainQuorum),
+    link: await clientOf(api).dashboard.link({ body, idempotencyKey: randomUUID() }).catch(explainQuorum),
   });
   const { context, link } = await withFeature("dashboards", call, shell, ask, 5);
   // A member's loopback is this computer's only if it is reached at the address that it names.
@@ -53,7 +51,7 @@ export const run: Run = async (call, shell) => {
 
 /** The page goes on sending its token to the command's port, which anybody on this computer can take next. */
 async function endSession(call: Invocation, shell: Shell, id: string): Promise<void> {
-  const revoke = ({ api }: Connection) => api.call("DELETE", apiPaths.dashboard.revoke(id), { idempotencyKey: randomUUID() });
+  const revoke = ({ api }: Connection) => clientOf(api).dashboard.revoke(id, { idempotencyKey: randomUUID() });
   const isEnded = withFeature("dashboards", call, shell, revoke, 5).then(
     () => true,
     (error: unknown) => error instanceof Failure && error.reason === "not_found",

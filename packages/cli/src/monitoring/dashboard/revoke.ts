@@ -1,6 +1,5 @@
 /** `aether dashboard session revoke`. */
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -18,9 +17,11 @@ export const run: Run = async (call, shell) => {
   const revoke = async ({ api }: Connection): Promise<readonly string[]> => {
     const ids = id === undefined ? (await readSessions(api)).sessions.map((session) => session.id) : [id];
     for (const one of ids) {
-      await api.call("DELETE", apiPaths.dashboard.revoke(one), { idempotencyKey: randomUUID() }).catch((error: unknown) => {
-        if (!(all && error instanceof Failure && error.reason === "not_found")) throw error;
-      });
+      await clientOf(api)
+        .dashboard.revoke(one, once())
+        .catch((error: unknown) => {
+          if (!(all && error instanceof Failure && error.reason === "not_found")) throw error;
+        });
     }
     return ids;
   };

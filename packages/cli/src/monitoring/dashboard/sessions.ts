@@ -1,6 +1,6 @@
 /** `aether dashboard session list`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { SessionLine } from "@aether/core/internal/identity/dashboard-login/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -8,7 +8,7 @@ import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 
-export const readSessions = (api: Api) => api.call<{ index: number; sessions: SessionLine[] }>("GET", apiPaths.dashboard.list);
+export const readSessions = (api: Api) => clientOf(api).dashboard.list();
 
 export const run: Run = async (call, shell) => {
   const answer = await withFeature("dashboards", call, shell, ({ api }) => readSessions(api), 5);

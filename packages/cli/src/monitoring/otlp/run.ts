@@ -1,8 +1,7 @@
 /** `aether otlp …`. */
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { readCertificates } from "../../base/pki/device-trust.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -29,13 +28,13 @@ const command =
 
 export const set = command(async (api, call) => {
   const body = collectorOf(call);
-  const { index } = await api.call<Written>("PUT", apiPaths.otlp.set, { body, idempotencyKey: randomUUID() });
+  const { index } = await clientOf(api).otlp.set(once({ body }));
   const checkedBy = await checkOn(api, "the collector is saved, but ");
   return [{ index, checkedBy }, `${describe(body)}; checked by ${checkedBy}`];
 });
 
 export const show = command(async (api) => {
-  const answer = await api.call<{ readonly collector: Collector | null }>("GET", apiPaths.otlp.get);
+  const answer = await clientOf(api).otlp.get();
   return [answer, answer.collector === null ? `no metrics are sent; ${help}` : describe(answer.collector)];
 });
 
@@ -45,15 +44,14 @@ export const check = command(async (api) => {
 });
 
 export const remove = command(async (api) => {
-  const { index } = await api.call<Written>("DELETE", apiPaths.otlp.remove, { idempotencyKey: randomUUID() });
+  const { index } = await clientOf(api).otlp.remove(once());
   return [{ index }, "no metrics are sent"];
 });
 
 const describe = ({ url, everyMs }: Collector): string => `members send their metrics to ${url} every ${everyMs / 1_000}s`;
 
 async function checkOn(api: Api, lead: string): Promise<string> {
-  type Checked = { readonly checkedBy: string; readonly fault: string | null };
-  const { checkedBy, fault } = await api.call<Checked>("POST", apiPaths.otlp.check, { timeoutMs: 30_000 });
+  const { checkedBy, fault } = await clientOf(api).otlp.check({ timeoutMs: 30_000 });
   if (fault === null) return checkedBy;
   throw new Failure(exit.failed, `${lead}${checkedBy} cannot send to it: ${printable(fault)}`, "to try again: aether otlp check");
 }

@@ -1,11 +1,11 @@
 /** Asks for jobs on volumes, follows them, and reads catalogs. */
-import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { snapshotNamePattern, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -42,7 +42,7 @@ export function checkedSnapshot(name: string): string {
   );
 }
 
-export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => api.call("GET", paths.get(volume));
+export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => clientOf(api).volumeBackups.get(volume);
 
 /** By volume, each with its newest backup only. None from a member of an earlier release. */
 export async function readCatalogs(api: Api, prefix: string | undefined): Promise<ReadonlyMap<string, CatalogShown>> {
@@ -69,7 +69,7 @@ export async function runJob(
   const { api, call, shell } = session;
   const id = await requestJob(api, volume, task);
   const isDetached = call.switched("detach");
-  const job = isDetached ? await api.call<JobShown>("GET", paths.job(id)) : succeeded(await followJob(session, id));
+  const job = isDetached ? await clientOf(api).volumeBackups.job(id) : succeeded(await followJob(session, id));
   printResult(call, shell, job, isDetached ? `job ${id} is requested; see: aether volume job list ${volume}` : words(job));
   return job;
 }
@@ -80,7 +80,7 @@ export async function listBackups(session: Session, volume: string, from: string
 }
 
 async function requestJob(api: Api, volume: string, task: JobTask): Promise<string> {
-  const { answer } = await api.call<Written>("POST", paths.request(volume), { body: { task }, idempotencyKey: randomUUID() });
+  const { answer } = await clientOf(api).volumeBackups.request(volume, once({ body: { task } }));
   return (answer as { readonly job: string }).job;
 }
 
@@ -98,7 +98,7 @@ export function followJob({ api, call, shell }: Session, id: string, patienceMs 
     // The end is seen late by about a hundredth of the time.
     await sleep(Math.min(1_000, (performance.now() - began) / 100));
     try {
-      const job = await api.call<JobShown>("GET", paths.job(id));
+      const job = await clientOf(api).volumeBackups.job(id);
       failures = 0;
       return job.endedAt === null ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
     } catch (error) {

@@ -1,5 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../../base/context/client.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followJob, withBackups } from "./backup-api.ts";
@@ -8,7 +7,7 @@ import { followJob, withBackups } from "./backup-api.ts";
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
   const id = call.arg("job");
-  await api.call("POST", apiPaths.volumeBackups.cancel(id), { idempotencyKey: randomUUID() });
+  await clientOf(api).volumeBackups.cancel(id, once());
   if (call.switched("detach")) return printResult(call, shell, { id }, `job ${id} is being cancelled`);
   const job = await followJob(session, id);
   if (job.state !== "cancelled")

@@ -1,6 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -17,8 +15,8 @@ export const run: Run = (call, shell) =>
     const aside = other === undefined ? "" : `; ${other} sets its data aside`;
     if (other !== undefined)
       await confirmByName(shell, `${id} would go on with the data on ${node}${aside}`, id, call.switched("yes"));
-    const options = { body: { node }, idempotencyKey: randomUUID() };
-    const { index } = await api.call<Written>("POST", apiPaths.workloads.chooseVolumeNode(id), options);
+    const options = once({ body: { node } });
+    const { index } = await clientOf(api).workloads.chooseVolumeNode(id, options);
     printResult(call, shell, { id, node, index }, `${id} goes on with the data on ${node}${aside}`);
     return exit.done;
   });

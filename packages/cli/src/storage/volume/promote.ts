@@ -1,6 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -22,8 +20,8 @@ export const run: Run = (call, shell) =>
     const copy = `the copy of ${momentText(asOf ?? 0)} on ${node}, which lacks ${lossText(lossMs)}`;
     if (promotable && !promoting) await confirmByName(shell, `${id} would go on with ${copy}`, id, call.switched("yes"));
     // Where nobody was asked no loss is accepted, and the leader says what stands in the way.
-    const options = { body: { maxLossMs: promotable ? lossMs : 0 }, idempotencyKey: randomUUID() };
-    const { index } = await api.call<Written>("POST", apiPaths.workloads.promoteVolume(id), options);
+    const options = once({ body: { maxLossMs: promotable ? (lossMs ?? 0) : 0 } });
+    const { index } = await clientOf(api).workloads.promoteVolume(id, options);
     const promoted = !call.switched("detach");
     if (promoted) {
       const [progress, waiting] = [follow(shell), `${node} unpacks and verifies its copy`];

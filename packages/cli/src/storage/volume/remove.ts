@@ -1,6 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -29,7 +27,7 @@ const removeVolume: Run = (call, shell) =>
     const replica = replication?.node == null ? "" : `, and its replica on ${replication.node},`;
     const copies = removalText((await readCatalogs(api, id)).get(id));
     await confirmByName(shell, `this deletes the data of ${id} on ${node}${replica} for good${copies}`, id, call.switched("yes"));
-    const { index } = await api.call<Written>("DELETE", apiPaths.workloads.deleteVolume(id), { idempotencyKey: randomUUID() });
+    const { index } = await clientOf(api).workloads.deleteVolume(id, once());
     const deleted = !call.switched("detach");
     const waiting = {
       what: `${id} is deleted`,

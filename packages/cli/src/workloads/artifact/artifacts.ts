@@ -3,8 +3,8 @@ import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/internal/workloads/artifact/names";
-import type { ArtifactShown } from "@aether/core/internal/workloads/artifact/routes";
 import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
+import { clientOf } from "../../base/context/client.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
@@ -44,12 +44,14 @@ export async function withFileOf<T>(path: string, use: (file: string) => Promise
 
 /** `reference`: NAME, NAME:VERSION or a digest. */
 export async function resolveArtifact({ api }: Pick<Connection, "api">, reference: string): Promise<ArtifactFile> {
-  const { digest, file } = await api.call<ArtifactShown>("GET", artifactPath(reference));
+  const { digest, file } = await clientOf(api).artifacts.get(checkReference(reference));
   return { digest, name: file };
 }
 
-export function artifactPath(reference: string): string {
-  if (/^[a-z0-9]/i.test(reference)) return apiPaths.artifacts.get(reference);
+export const artifactPath = (reference: string): string => apiPaths.artifacts.get(checkReference(reference));
+
+export function checkReference(reference: string): string {
+  if (/^[a-z0-9]/i.test(reference)) return reference;
   throw usage(`${JSON.stringify(reference)} is not NAME, NAME:VERSION or a digest`, "see: aether artifact list");
 }
 

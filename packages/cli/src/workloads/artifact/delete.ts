@@ -1,16 +1,15 @@
-import { randomUUID } from "node:crypto";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { artifactPath } from "./artifacts.ts";
+import { checkReference } from "./artifacts.ts";
 
 /** `aether artifact remove ARTIFACT`. */
 export const run: Run = async (call, shell) => {
-  const path = artifactPath(call.arg("artifact"));
+  const reference = checkReference(call.arg("artifact"));
   const { index, answer } = await withAgents(call, shell, ({ api }) =>
-    api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() }),
+    clientOf(api).artifacts.remove(reference, once()),
   );
   const tags = answer as Record<"deleted" | "left", readonly string[]>;
   const rest = tags.left.length === 0 ? "" : `; its content stays as ${tags.left.join(", ")}`;

@@ -1,6 +1,5 @@
-import type { Sample } from "@aether/core/internal/cluster/agent/routes";
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { Failure } from "../../base/terminal/failure.ts";
@@ -12,8 +11,7 @@ export async function readProcessors(api: Api, pool: string): Promise<readonly s
     const found = new Set<string | undefined>();
     for (let at = 0; at < names.length; at += samplesMax) {
       const page = names.slice(at, at + samplesMax);
-      const path = `${apiPaths.agents.telemetry}?names=${encodeURIComponent(page.join(","))}`;
-      const { samples } = await api.call<{ samples: Sample[] }>("GET", path);
+      const { samples } = await clientOf(api).agents.telemetry({ query: { names: page.join(",") } });
       for (const name of page) found.add(samples.find((sample) => sample.name === name)?.telemetry?.versions.architecture);
     }
     return found.size === 0 || found.has(undefined) ? null : [...found].filter((each) => each !== undefined);

@@ -1,6 +1,6 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { tagText } from "@aether/core/internal/workloads/artifact/names";
 import type { ArtifactShown, Copy } from "@aether/core/internal/workloads/artifact/routes";
+import { clientOf } from "../../base/context/client.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -9,13 +9,13 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { artifactPath } from "./artifacts.ts";
+import { checkReference } from "./artifacts.ts";
 
 /** `aether artifact show ARTIFACT`. */
 export const run: Run = (call, shell) =>
   withAgents(call, shell, async ({ api }) => {
-    const artifact = await api.call<ArtifactShown>("GET", artifactPath(call.arg("artifact")));
-    const { copies } = await api.call<{ readonly copies: readonly Copy[] }>("GET", apiPaths.artifacts.copies(artifact.digest));
+    const artifact = await clientOf(api).artifacts.get(checkReference(call.arg("artifact")));
+    const { copies } = await clientOf(api).artifacts.copies(artifact.digest);
     const remote = copies.find((copy) => copy.remote !== undefined)?.remote ?? null;
     const rows = remote === null ? copies : [...copies, { ...remote, node: "backup remote", received: 0 }];
     const facts = Object.entries(factsOf(artifact)).flatMap(([key, value]) =>

@@ -1,6 +1,6 @@
 /** The client's side of an upload (docs/internals/workloads/artifacts.md). */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Copy, Upload, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
+import type { Copy, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -42,7 +42,7 @@ export async function transferTo(api: Api, transfer: Transfer): Promise<readonly
   const { digest, bytes, tag, proof, say } = transfer;
   for (let most = -1, since = 0; ;) {
     const call = { body: { bytes, tag, proof }, idempotencyKey: digest, timeoutMs };
-    const { state, received, copies } = await api.call<Upload>("POST", apiPaths.artifacts.upload(digest), call);
+    const { state, received, copies } = await clientOf(api).artifacts.upload(digest, call);
     if (state === "stored") return copies;
     const done = copies.reduce((sum, copy) => sum + copy.received, received);
     if (done > most) [most, since] = [done, performance.now()];
@@ -60,8 +60,12 @@ async function sendParts(api: Api, { digest, bytes, read, say }: Transfer, from:
   for await (const body of read(from)) {
     if (offset + body.length > bytes) break;
     say(from === 0 ? "uploading" : "resuming", offset);
-    const path = `${apiPaths.artifacts.append(digest)}?offset=${offset}&bytes=${bytes}`;
-    const { received } = await api.call<Pick<Upload, "received">>("PUT", path, { body, idempotencyKey: digest, timeoutMs });
+    const { received } = await clientOf(api).artifacts.append(digest, {
+      query: { offset, bytes },
+      body,
+      idempotencyKey: digest,
+      timeoutMs,
+    });
     offset += body.length;
     if (received !== offset) return;
   }

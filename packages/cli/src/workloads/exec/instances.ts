@@ -1,8 +1,7 @@
 /** Which placements of a workload a command means. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { slotOf } from "@aether/core/internal/workloads/spec/storage";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
@@ -27,7 +26,7 @@ export async function readTarget(api: Api, name: string, shell: Shell): Promise<
     return await readWorkload(api, name);
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
-    const service = await orNull(api.call<ServiceShown>("GET", apiPaths.applications.get(name)));
+    const service = await orNull(clientOf(api).applications.get(name));
     const [[side, other], last] = [service?.sides ?? [], service?.deployment];
     const meant = (side ?? last)?.workload;
     const workload = meant === undefined ? null : await orNull(readWorkload(api, meant));

@@ -1,6 +1,5 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { reasonsText, statusText } from "../../base/placement/text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -50,18 +49,17 @@ export const run: Run = (call, shell) =>
 
 async function readPlan(api: Api, call: Invocation): Promise<RebalancePlan> {
   const pool = call.text("pool");
-  const query = new URLSearchParams(pool === undefined ? {} : { pool });
-  for (const [key, flag, most] of [
-    ["gainMin", "min-gain", 1_000],
-    ["movesMax", "max-moves", 100],
+  const query = { pool, gainMin: call.integer("min-gain"), movesMax: call.integer("max-moves") };
+  for (const [flag, most] of [
+    ["min-gain", 1_000],
+    ["max-moves", 100],
   ] as const) {
     const value = call.integer(flag);
     if (value === undefined) continue;
     if (value < 1 || value > most)
       throw usage(`--${flag} ${value} is not from 1 to ${most}`, "see: aether workload rebalance --help");
-    query.set(key, String(value));
   }
-  const plan = await api.call<RebalancePlan>("GET", `${apiPaths.rebalance.plan}?${query.toString()}`, { timeoutMs: 30_000 });
+  const plan = await clientOf(api).rebalance.plan({ query, timeoutMs: 30_000 });
   if (pool !== undefined && plan.asked === 0)
     throw new Failure(exit.notFound, `no node of pool ${JSON.stringify(pool)} is on duty`, "see: aether pool list");
   return plan;
@@ -74,7 +72,7 @@ async function makeMove(
   call: Invocation,
   shell: Shell,
 ): Promise<string> {
-  await api.call("POST", apiPaths.workloads.move(placement), { body: {}, idempotencyKey: randomUUID() });
+  await clientOf(api).workloads.move(placement, once({ body: {} }));
   const givenUp = (why: string) =>
     new Failure(exit.failed, `${why}; no further instance is moved`, `see: aether workload show ${name}`);
   return watch({ api, name, call, shell }, "moved", ({ instances, waiting, desired }, tell) => {

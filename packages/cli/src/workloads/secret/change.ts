@@ -1,8 +1,7 @@
 /** `aether secret set|remove|reseal`. */
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Resealed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
-import type { Written } from "../../base/context/api.ts";
+import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
+import { clientOf, once } from "../../base/context/client.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -19,8 +18,8 @@ export const set: Run = async (call, shell) => {
   const [name, value] = [pathOf(call), await readValue(call, shell)];
   return withSecrets(call, shell, async (api) => {
     const body = { base64: value.toString("base64") };
-    const { index, changed } = await api.call<Written>("PUT", apiPaths.secrets.set(name), { body, idempotencyKey: randomUUID() });
-    const { revision, onChange } = await api.call<SecretShown>("GET", apiPaths.secrets.get(name));
+    const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));
+    const { revision, onChange } = await clientOf(api).secrets.get(name);
     const lines = changed
       ? [`secret ${name} is set (revision ${revision})`, ...reactionLines(onChange)]
       : [`secret ${name} has this value already`];
@@ -32,8 +31,10 @@ export const set: Run = async (call, shell) => {
 export const remove: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const name = pathOf(call);
-    const path = `${apiPaths.secrets.remove(name)}?force=${call.switched("force")}`;
-    const { index } = await api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() });
+    const { index } = await clientOf(api).secrets.remove(name, {
+      query: { force: `${call.switched("force")}` },
+      idempotencyKey: randomUUID(),
+    });
     printResult(call, shell, { name, index }, `secret ${name} is removed`);
     return exit.done;
   });
@@ -42,7 +43,7 @@ export const reseal: Run = async (call, shell) => {
   const clusterSecret = textOf(await readValue(call, shell), "-", { what: "the cluster secret in" }).replace(/\r?\n$/, "");
   return withSecrets(call, shell, async (api) => {
     const body = { clusterSecret, clusterName: call.text("cluster-name") };
-    const answer = await api.call<Resealed>("POST", apiPaths.secrets.reseal, { body, timeoutMs: resealMs });
+    const answer = await clientOf(api).secrets.reseal({ body, timeoutMs: resealMs });
     printResult(call, shell, answer, `${counted(answer.resealed.length, "secret")} resealed`);
     if (answer.unreadable.length === 0) return exit.done;
     const hint = "try another cluster secret or --cluster-name, or give each its value again: aether secret set NAME -";

@@ -1,7 +1,7 @@
 /** `aether secret list|history`. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { SecretPath } from "@aether/core/internal/workloads/secret/events";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -33,8 +33,7 @@ export const pathOf = (call: Invocation): string => checked(call, "the name", Se
 export const list: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const tenant = call.text("tenant");
-    const query = tenant === undefined ? "" : `?tenant=${encodeURIComponent(tenant)}`;
-    const answer = await api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list + query);
+    const answer = await clientOf(api).secrets.list({ query: { tenant } });
     const table = renderTable(columns, answer.secrets, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, answer, answer.secrets.length === 0 ? "there is no secret; see: aether secret set --help" : table);
     shell.err(unreadableWarning(answer.secrets));
@@ -43,7 +42,7 @@ export const list: Run = (call, shell) =>
 
 export const history: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const secret = await api.call<SecretShown>("GET", apiPaths.secrets.get(pathOf(call)));
+    const secret = await clientOf(api).secrets.get(pathOf(call));
     printResult(call, shell, secret, renderTable(historyColumns, secret.history, false, shell.columns).trimEnd());
     return exit.done;
   });

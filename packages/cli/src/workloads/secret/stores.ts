@@ -1,10 +1,10 @@
 /** `aether secret store …`. */
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { SecretStore, Vault } from "@aether/core/internal/workloads/secret-store/events";
 import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { readCertificates } from "../../base/pki/device-trust.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -48,7 +48,7 @@ const columns: readonly Column<StoreShown>[] = [
   { title: "STORE", cell: ({ vault }) => vault?.url ?? "the cloud's", long: "cut" },
 ];
 
-const readStores = (api: Api) => api.call<{ readonly stores: readonly StoreShown[] }>("GET", apiPaths.secretStores.list);
+const readStores = (api: Api) => clientOf(api).secretStores.list();
 
 export const set: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
@@ -61,7 +61,7 @@ export const set: Run = (call, shell) =>
     const holders = stores.flatMap(({ vault }) => (vault !== undefined && vault.secretId === secretId ? vault.url : []));
     if (url !== undefined && holders[0] !== undefined && !holders.includes(url))
       refuseMovedCredential(call, "secret-id", before?.vault?.url ?? holders[0], url);
-    const { index } = await api.call<Written>("PUT", apiPaths.secretStores.set(name), { body, idempotencyKey: randomUUID() });
+    const { index } = await clientOf(api).secretStores.set(name, once({ body }));
     const checkedBy = await checkStore(api, name, undefined, `store ${name} is saved, but `);
     printResult(
       call,
@@ -92,8 +92,10 @@ export const list: Run = (call, shell) =>
 export const remove: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const name = nameOf(call, Name);
-    const path = `${apiPaths.secretStores.remove(name)}?force=${call.switched("force")}`;
-    const { index } = await api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() });
+    const { index } = await clientOf(api).secretStores.remove(name, {
+      query: { force: `${call.switched("force")}` },
+      idempotencyKey: randomUUID(),
+    });
     printResult(call, shell, { name, index }, `store ${name} is removed`);
     return exit.done;
   });
@@ -116,11 +118,7 @@ function storeOf(call: Invocation, before: SecretStore | undefined): SecretStore
 
 /** The member that checked it. */
 async function checkStore(api: Api, name: string, reference: string | undefined, lead: string): Promise<string> {
-  const { checkedBy, fault } = await api.call<{ readonly checkedBy: string; readonly fault: string | null }>(
-    "POST",
-    apiPaths.secretStores.check(name),
-    { body: { reference }, timeoutMs: checkMs },
-  );
+  const { checkedBy, fault } = await clientOf(api).secretStores.check(name, { body: { reference }, timeoutMs: checkMs });
   if (fault === null) return checkedBy;
   throw new Failure(
     exit.failed,

@@ -1,6 +1,6 @@
 /** Restored secrets that the cluster has no key for. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 
@@ -16,7 +16,9 @@ export function unreadableWarning(secrets: readonly SecretListed[]): string {
 
 /** After a restore. An older member has no secrets. */
 export const askForUnreadable = (api: Api): Promise<string> =>
-  api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list).then(
-    ({ secrets }) => unreadableWarning(secrets),
-    () => "",
-  );
+  clientOf(api)
+    .secrets.list()
+    .then(
+      ({ secrets }) => unreadableWarning(secrets),
+      () => "",
+    );

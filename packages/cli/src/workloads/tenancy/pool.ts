@@ -1,10 +1,10 @@
 /** `aether pool set|list|show|remove`. */
 import { GroupName } from "@aether/core/internal/kernel/labels";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { Pool } from "@aether/core/internal/workloads/pool/events";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/internal/workloads/pool/routes";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { labelsText, parseLabel } from "../../base/nodes/profile.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -42,7 +42,7 @@ export const set: Run = (call, shell) =>
     const before = await readPool(api, name).catch(orNew);
     const rules = withFlags(call, before?.rules ?? defaultPool, Pool.fields, ruleFlags);
     const impact = await confirmImpact(api, rules.selector, call, shell);
-    const { changed } = await api.call<Written>("PUT", apiPaths.pools.set(name), { ...conditional(call, before), body: rules });
+    const { changed } = await clientOf(api).pools.set(name, { ...conditional(call, before), body: rules });
     const pool = await readPool(api, name);
     const empty = pool.nodes === 0 ? `; to add one: aether node label NODE --pool ${name}` : "";
     printResult(
@@ -59,7 +59,7 @@ export const remove: Run = (call, shell) =>
     const name = nameOf(call, GroupName);
     const before = await readPool(api, name);
     const impact = await confirmImpact(api, {}, call, shell);
-    const { index } = await api.call<Written>("DELETE", apiPaths.pools.remove(name), conditional(call, before));
+    const { index } = await clientOf(api).pools.remove(name, conditional(call, before));
     const nodes = (await readPool(api, name).catch(orNew))?.nodes ?? 0;
     const words =
       nodes === 0 ? `pool ${name} is removed` : `pool ${name} has the default rules again, and keeps ${counted(nodes, "node")}`;
@@ -77,7 +77,7 @@ const columns: readonly Column<PoolSummary>[] = [
 
 export const list: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const answer = await api.call<{ readonly pools: readonly PoolSummary[] }>("GET", apiPaths.pools.list);
+    const answer = await clientOf(api).pools.list();
     printResult(call, shell, answer, renderTable(columns, answer.pools, call.output === "wide", shell.columns).trimEnd());
     return exit.done;
   });
@@ -111,7 +111,7 @@ export const show: Run = (call, shell) =>
     return exit.done;
   });
 
-const readPool = (api: Api, name: string): Promise<PoolShown> => api.call("GET", apiPaths.pools.get(name));
+const readPool = (api: Api, name: string): Promise<PoolShown> => clientOf(api).pools.get(name);
 
 function parseDelay(text: string): number {
   const ms = parseDuration(text);
@@ -128,7 +128,7 @@ function parseWeights(text: string): unknown {
 const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");
 
 async function confirmImpact(api: Api, selector: Pool["selector"], call: Invocation, shell: Shell): Promise<PoolImpact> {
-  const impact = await api.call<PoolImpact>("POST", apiPaths.pools.impact(call.arg("name")), { body: { selector } });
+  const impact = await clientOf(api).pools.impact(call.arg("name"), { body: { selector } });
   if (impact.instances === 0) return impact;
   shell.err(`note: this changes the pool of ${some(impact.nodes)}; ${some(impact.workloads)} must leave there\n`);
   await confirm(shell, `this moves or stops ${counted(impact.instances, "running instance")}`, call.switched("yes"));

@@ -5,7 +5,8 @@ import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/t
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf } from "../../base/context/client.ts";
+import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { requireLevel } from "../../base/context/require-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -59,7 +60,7 @@ export const set: Run = (call, shell) =>
     };
     const grants = (["hosts", "ports", "stay"] as const).filter((key) => body.policy?.[key] !== undefined);
     await requireLevel(api, 6, ...grants.map((key) => `--${key}`));
-    const { changed } = await api.call<Written>("PUT", apiPaths.tenants.set(name), { ...conditional(call, before), body });
+    const { changed } = await clientOf(api).tenants.set(name, { ...conditional(call, before), body });
     const tenant = await readTenant(api, name);
     printResult(call, shell, { ...tenant, changed }, tenantText(tenant));
     for (const note of notesOf(before, tenant)) shell.err(`note: ${note}\n`);
@@ -73,7 +74,7 @@ export const remove: Run = (call, shell) =>
     // With workloads the cluster refuses, so there is nothing to confirm.
     if (workloads === 0)
       await confirmByName(shell, `this revokes the people of ${name} and deletes its artifacts`, name, call.switched("yes"));
-    const { index } = await api.call<Written>("DELETE", apiPaths.tenants.remove(name), conditional(call, tenant));
+    const { index } = await clientOf(api).tenants.remove(name, conditional(call, tenant));
     printResult(
       call,
       shell,
@@ -118,7 +119,7 @@ export const show: Run = (call, shell) =>
     return exit.done;
   });
 
-const readTenant = (api: Api, name: string): Promise<TenantShown> => api.call("GET", apiPaths.tenants.get(name));
+const readTenant = (api: Api, name: string): Promise<TenantShown> => clientOf(api).tenants.get(name);
 const listText = (words: readonly string[]): string => words.join(", ") || "none";
 
 function tenantText({ name, version, used, quota, vlan, policy, workloads, people, ungranted = [] }: TenantShown): string {

@@ -1,7 +1,7 @@
 /** Auctions as the log has them, read and drawn. */
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AuctionEvent, Bid, Tally } from "@aether/core/internal/workloads/auction/events";
 import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api, EntryAnswer } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -49,7 +49,7 @@ export function auctionOf({ index, at }: Pick<EntryAnswer, "index" | "at">, even
 }
 
 export async function readAuction(api: Api, id: string): Promise<Auction> {
-  const entry = await api.call<EntryAnswer>("GET", apiPaths.log.auction(id));
+  const entry = await clientOf(api).log.auction(id);
   return auctionOf(entry, entry.events[0] as Decided);
 }
 

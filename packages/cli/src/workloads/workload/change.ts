@@ -1,5 +1,4 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf, once } from "../../base/context/client.ts";
 import { readTarget } from "../exec/instances.ts";
 import type { Api, Written } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
@@ -28,4 +27,4 @@ export const run: Run = (call, shell) =>
   });
 
 export const askWorkload = (api: Api, name: string, verb: Verb, body: object = {}): Promise<Written> =>
-  api.call("POST", apiPaths.workloads[verb](name), { body, idempotencyKey: randomUUID() });
+  verb === "remove" ? clientOf(api).workloads.remove(name, once({ body })) : clientOf(api).workloads[verb](name, once({ body }));

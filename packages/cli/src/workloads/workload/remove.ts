@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -29,7 +29,7 @@ async function remove(api: Api, name: string, call: Invocation, shell: Shell): P
   const { index } = await askWorkload(api, name, "remove", { purge, volumes });
   if (volumes && !purge) {
     await followStop({ api, name, call, shell });
-    for (const { id } of held) await api.call("DELETE", apiPaths.workloads.deleteVolume(id));
+    for (const { id } of held) await clientOf(api).workloads.deleteVolume(id);
   }
   if (!call.switched("detach")) await followStop({ api, name, call, shell }, purge ? "purged" : "stopped");
   const lines = [

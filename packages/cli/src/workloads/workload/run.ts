@@ -1,7 +1,5 @@
-import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
-import type { Written } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/client.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -30,10 +28,7 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
     const [{ api }, { name }] = [connection, parsed];
     const spec = await pinnedSpec(parsed, connection, shell, true);
     await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
-    let written = await api.call<Written>("PUT", apiPaths.workloads.declare(name), {
-      body: { spec },
-      idempotencyKey: randomUUID(),
-    });
+    let written = await clientOf(api).workloads.declare(name, once({ body: { spec } }));
     if (!written.changed && spec.schedule === undefined) {
       const { state } = await readWorkload(api, name);
       if (state === "succeeded" || state === "failed" || state === "degraded") written = await askWorkload(api, name, "start");

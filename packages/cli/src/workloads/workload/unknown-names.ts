@@ -2,11 +2,10 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
-import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import type { ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
 import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { clientOf } from "../../base/context/client.ts";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -31,10 +30,7 @@ async function unknownSecrets(api: Api, all: readonly Named[], tenant?: string, 
     referencesIn(Object.values(backup?.repository ?? {}), tenant).map(({ path }) => path);
   const wanted = new Set(all.flatMap(({ spec }) => [...secretPathsOf(spec.template, tenant), ...ofBackup(spec)]));
   if (wanted.size === 0) return [];
-  const [listed, declared] = await Promise.all([
-    orNull(api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list)),
-    orNull(api.call<{ readonly stores: readonly StoreShown[] }>("GET", apiPaths.secretStores.list)),
-  ]);
+  const [listed, declared] = await Promise.all([orNull(clientOf(api).secrets.list()), orNull(clientOf(api).secretStores.list())]);
   if (listed === null) return [];
   const known = listed.secrets.map(({ name }) => inTenant(name, ownTenant));
   const isInStore = (path: string): boolean => declared?.stores.some(({ prefix }) => path.startsWith(prefix)) === true;
