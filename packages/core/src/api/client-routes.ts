@@ -8,16 +8,6 @@ export const clientRoutes = {
     ready: "GET /v1/health/ready",
     member: "GET /v1/member",
   },
-  verdict: {
-    get: "GET /v1/verdict",
-  },
-  nodes: {
-    list: "GET /v1/nodes",
-    get: "GET /v1/nodes/{name}",
-    drain: "POST /v1/nodes/{name}/drain",
-    undrain: "POST /v1/nodes/{name}/undrain",
-    shutdown: "POST /v1/nodes/{name}/shutdown",
-  },
   cluster: {
     get: "GET /v1/cluster",
     level: "GET /v1/feature-level",
@@ -337,6 +327,16 @@ export const clientRoutes = {
   rebalance: {
     plan: "GET /v1/rebalance",
   },
+  nodes: {
+    list: "GET /v1/nodes",
+    get: "GET /v1/nodes/{name}",
+    drain: "POST /v1/nodes/{name}/drain",
+    undrain: "POST /v1/nodes/{name}/undrain",
+    shutdown: "POST /v1/nodes/{name}/shutdown",
+  },
+  verdict: {
+    get: "GET /v1/verdict",
+  },
   overview: {
     get: "GET /v1/overview",
     stream: "STREAM /v1/overview/stream",
@@ -375,8 +375,6 @@ export const clientRoutes = {
 
 export interface DeclaredGroups {
   health: typeof import("../api/member-routes.ts").healthRoutes;
-  verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
-  nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   cluster: typeof import("../cluster/cluster/routes.ts").clusterRoutes;
   settings: typeof import("../cluster/setting/routes.ts").settingRoutes;
   backups: typeof import("../cluster/backup-job/routes.ts").backupRoutes;
@@ -426,6 +424,8 @@ export interface DeclaredGroups {
   receivers: typeof import("../monitoring/receiver/routes.ts").receiverRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
+  nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
+  verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
   log: typeof import("../api/log-routes.ts").logRoutes;

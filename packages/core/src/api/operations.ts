@@ -11,7 +11,9 @@ type QueryOf<Q extends Fields> = string extends keyof Q ? object : Schema.Struct
 
 /** The schema of an entry leaves its events open. */
 type WithEvents<E> = Omit<E, "events"> & { readonly events: readonly DomainEvent[] };
-type AnswerOf<A> = [A] extends [typeof HistoryAnswer.Type] ? Omit<A, "entries"> & { readonly entries: readonly WithEvents<Entry>[] } : A;
+type AnswerOf<A> = [A] extends [typeof HistoryAnswer.Type]
+  ? Omit<A, "entries"> & { readonly entries: readonly WithEvents<Entry>[] }
+  : A;
 
 type OperationOf<Line, Declared> =
   Declared extends Route<infer _P, infer Q, infer B, infer A>

@@ -12,9 +12,7 @@ export const run: Run = async (call, shell) => {
   const id = token === null ? call.arg("token").trim().toLowerCase() : tokenIdOf(secretHash(token.secret));
   if (!/^[0-9a-f]{12}$/.test(id))
     throw usage("that is neither a token nor the id of one", "aether agent token list shows the ids");
-  const { index, changed } = await withAgents(call, shell, ({ api }) =>
-    clientOf(api).agentTokens.revoke(id, once()),
-  );
+  const { index, changed } = await withAgents(call, shell, ({ api }) => clientOf(api).agentTokens.revoke(id, once()));
   const words = changed ? `revoked token ${id}; agents that joined with it stay` : `token ${id} was revoked already`;
   printResult(call, shell, { id, index, changed }, words);
   return exit.done;

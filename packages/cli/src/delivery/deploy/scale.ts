@@ -20,7 +20,10 @@ export const run: Run = (call, shell) =>
     const [{ api }, total = 0] = [connection, call.integer("instances")];
     if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
     const name = await serviceMeant(api, call.arg("service"));
-    await clientOf(api).applications.scale(name, once({ body: { total, floor: total, cause: call.text("reason") ?? "set by hand" } }));
+    await clientOf(api).applications.scale(
+      name,
+      once({ body: { total, floor: total, cause: call.text("reason") ?? "set by hand" } }),
+    );
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)

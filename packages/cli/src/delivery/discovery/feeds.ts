@@ -58,7 +58,7 @@ export const list = withServices(async (api, call, shell) => {
 export const set = withServices(async (api, call, shell) => {
   const name = nameOf(call, Name);
   // The member names what is missing.
-const body = targetOf(call, (await readFeed(api, name))?.target) as FeedTarget;
+  const body = targetOf(call, (await readFeed(api, name))?.target) as FeedTarget;
   await clientOf(api).serviceFeeds.set(name, once({ body }));
   const feed = await follow(api, call, `the feed stands, and is tried again; to try now: aether service feed set ${name}`);
   if (feed === null) throw new Failure(exit.notFound, `feed ${name} was removed meanwhile`, "see: aether service feed list");

@@ -94,7 +94,7 @@ async function switchNode(api: Api, node: string, { action, boot }: Order, call:
   const what = `this ${words[action][0]} ${node} (${contact ?? "no node"}, ${counted(carried, "instance")})`;
   if (action !== "on" && action !== "eject") await confirmByName(shell, what, node, call.switched("yes"));
   const { index } = await (boot === undefined
-    ? clientOf(api).power.set(node, once({ body: { action } }))
+    ? clientOf(api).power.set(node, once({ body: { action: action as "on" | "off" | "reset" } }))
     : clientOf(api).power.boot(node, once({ body: { boot } })));
   if (action !== "off" && (state === "requested" || state === "unproven"))
     shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --reason TEXT\n`);

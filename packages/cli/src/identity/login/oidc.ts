@@ -20,6 +20,8 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { homePath, readLines } from "../../base/terminal/text-file.ts";
 import { certificatesOf, pinsOf } from "./pins.ts";
 
+type Changed = { readonly index: number; readonly answer: { readonly ended: number } };
+
 export const set: Run = async (call, shell) => {
   let provider = await providerOf(call);
   return withOidc(call, shell, async (connection) => {

@@ -30,8 +30,7 @@ export async function createToken({ api, context }: Connection, uses: number, tt
   return { text, ...(answer as { id: string; expires: number }) };
 }
 
-export const revokeToken = (api: Api, id: string): Promise<unknown> =>
-  clientOf(api).imageTokens.revoke(id, once());
+export const revokeToken = (api: Api, id: string): Promise<unknown> => clientOf(api).imageTokens.revoke(id, once());
 
 /** Their ports for agents. */
 export async function memberAddresses(api: Api): Promise<readonly string[]> {

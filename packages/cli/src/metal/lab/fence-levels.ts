@@ -18,7 +18,13 @@ export function levelDeclarer(
       const isOfEarlierProcess = levels.some(
         (one) => one.type === "redfish" && one.password === password && one.fingerprint !== fingerprint,
       );
-      const level = { type: "redfish", url: `${url}${systemsLink}/${boxes[at]?.name}`, user: bmcUser, password, fingerprint } as const;
+      const level = {
+        type: "redfish",
+        url: `${url}${systemsLink}/${boxes[at]?.name}`,
+        user: bmcUser,
+        password,
+        fingerprint,
+      } as const;
       if (!declared || outdated || isOfEarlierProcess)
         await clientOf(api).fences.setLevels(row.name, once({ body: { levels: [level] } }));
       phases.set(row.name, row.phase);

@@ -27,8 +27,7 @@ export async function removeRows(api: Api, boxes: readonly Box[], say: (text: st
       const serves = phase === "active" || phase === "draining";
       const force = !serves || link !== "reachable" || performance.now() > forceAt;
       if (phase === "retired") await machines.forget(name, once()).then(() => removed.push(name));
-      else if (["installing", "installed", "rescue"].includes(phase))
-        await machines.fail(name, once({ body: { reason } }));
+      else if (["installing", "installed", "rescue"].includes(phase)) await machines.fail(name, once({ body: { reason } }));
       else if (!serves || request?.reason !== reason || request.force !== force)
         await machines.retire(name, once({ body: { keepDisks: true, force, reason } }));
     }

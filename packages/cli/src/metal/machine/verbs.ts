@@ -108,23 +108,38 @@ export const retire: Run = (call, shell) =>
       throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
     const wipes = !keepDisks && hasNode(machine);
     const disks = wipes ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [];
-    const asked = await ask(machine.name, clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks } })));
+    const asked = await ask(
+      machine.name,
+      clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks } })),
+    );
     await finish(api, [asked], { what: "retired", isReached: ({ phase }) => phase === "retired" }, call, shell);
   });
 
 export const rescue: Run = (call, shell) =>
   withMachine(call, shell, async (api, { name }) => {
-    if (call.switched("end")) return finish(api, [await ask(name, clientOf(api).machines.endRescue(name, once()))], active, call, shell);
-    const asked = await ask(name, clientOf(api).machines.rescue(name, once({ body: { force: call.switched("force"), reason: call.text("reason") } })));
+    if (call.switched("end"))
+      return finish(api, [await ask(name, clientOf(api).machines.endRescue(name, once()))], active, call, shell);
+    const asked = await ask(
+      name,
+      clientOf(api).machines.rescue(name, once({ body: { force: call.switched("force"), reason: call.text("reason") } })),
+    );
     await finish(api, [asked], { what: "in rescue", isReached: ({ phase }) => phase === "rescue" }, call, shell);
   });
 
 export const cancel: Run = (call, shell) =>
-  withMachine(call, shell, async (api, { name }) => finish(api, [await ask(name, clientOf(api).machines.cancel(name, once()))], null, call, shell));
+  withMachine(call, shell, async (api, { name }) =>
+    finish(api, [await ask(name, clientOf(api).machines.cancel(name, once()))], null, call, shell),
+  );
 
 export const fail: Run = (call, shell) =>
   withMachine(call, shell, async (api, { name }) =>
-    finish(api, [await ask(name, clientOf(api).machines.fail(name, once({ body: { reason: call.text("reason") } })))], null, call, shell),
+    finish(
+      api,
+      [await ask(name, clientOf(api).machines.fail(name, once({ body: { reason: call.text("reason") as string } })))],
+      null,
+      call,
+      shell,
+    ),
   );
 
 export const forget: Run = (call, shell) =>

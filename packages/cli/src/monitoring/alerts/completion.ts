@@ -10,11 +10,13 @@ export async function completedNames(
   timeoutMs: number,
 ): Promise<readonly string[]> {
   const connection = await connect(call, shell);
-const { alerts, receivers, alertRules } = clientOf(connection.api);
-const options = { query: { consistency: "stale" }, timeoutMs } as const;
-try {
-if (kind === "alert") return (await alerts.list(options)).alerts.map(({ id }) => id);
-const named = kind === "receiver" ? (await receivers.list(options)).receivers : (await alertRules.list(options)).rules;
-return named.map(({ name }) => name);
-} finally { connection.close(); }
+  const { alerts, receivers, alertRules } = clientOf(connection.api);
+  const options = { query: { consistency: "stale" }, timeoutMs } as const;
+  try {
+    if (kind === "alert") return (await alerts.list(options)).alerts.map(({ id }) => id);
+    const named = kind === "receiver" ? (await receivers.list(options)).receivers : (await alertRules.list(options)).rules;
+    return named.map(({ name }) => name);
+  } finally {
+    connection.close();
+  }
 }

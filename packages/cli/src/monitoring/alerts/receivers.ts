@@ -159,7 +159,8 @@ async function valueOf(call: Invocation, field: string): Promise<unknown> {
 const change = (verb: "remove" | "pause" | "resume", words: string) =>
   withAlerts(async (api, call, shell) => {
     const name = nameOf(call, RuleName);
-    const { index } = await clientOf(api).receivers[verb](name, once())
+    const { index } = await clientOf(api)
+      .receivers[verb](name, once())
       .catch(hinted(() => nearReceiver(api, name)));
     printResult(call, shell, { name, index }, `receiver ${name} ${words}`);
     return exit.done;

@@ -27,4 +27,4 @@ export const run: Run = (call, shell) =>
   });
 
 export const askWorkload = (api: Api, name: string, verb: Verb, body: object = {}): Promise<Written> =>
-  verb === "remove" ? clientOf(api).workloads.remove(name, once({ body })) : clientOf(api).workloads[verb](name, once({ body }));
+  verb === "remove" ? clientOf(api).workloads.remove(name, once({ body })) : clientOf(api).workloads[verb](name, once());
