@@ -40,8 +40,8 @@ const columns: readonly Column<Row>[] = [
 
 export const list: Run = (call, shell) =>
   withMachines(call, shell, async (api) => {
-    const read = async <S extends object>(kind: string) =>
-      (await clientOf(api).declarations.list(kind)).objects as readonly Declared<S>[];
+    const read = async <S>(kind: string) =>
+      (await clientOf(api).declarations.list(kind)).objects as readonly Declared<unknown>[] as readonly Declared<S>[];
     const [nodes, unsorted] = await Promise.all([read<FixedNode>("nodes"), read<EnrollmentRule>("rules")]);
     const rules = unsorted.toSorted((a, b) => b.spec.priority - a.spec.priority);
     const table = renderTable(columns, [...nodes, ...rules], call.output === "wide", shell.columns).trimEnd();
