@@ -8,7 +8,8 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
 import { writeStubs } from "../packages/compat/src/stubs.ts";
 import { bundlePage } from "../packages/node/src/monitoring/dashboard-page/bundle.ts";
-import { listContents } from "./package/contents.ts";
+import { clientDeclarations } from "./package/client-types.ts";
+import { listContents, packageFiles } from "./package/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "./package/notices.ts";
 
 const root = resolve(import.meta.dirname, "..");
@@ -105,7 +106,7 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 }
 
 const metafiles = [
-  await bundle(["aether"], "packages/cli", { splitting: true, chunkNames: "parts/[name]-[hash]" }),
+  await bundle(["aether", "client"], "packages/cli", { splitting: true, chunkNames: "parts/[name]-[hash]" }),
   await bundle(["aetherd", "daemon/aetherd-agent", "installer/aether-installer"], "packages/node", {
     entryNames: "[name]",
     plugins: [requireHttp, embedPage],
@@ -113,6 +114,7 @@ const metafiles = [
   page.metafile!,
 ];
 for (const daemon of daemons) replaceOld(copyOf(daemon), readFileSync(at(`packages/node/dist/${daemon}.js`)));
+replaceOld(at("packages/cli/dist/client.d.ts"), Buffer.from(clientDeclarations()));
 replaceOld(at("packages/cli/LICENSE"), readFileSync(at("LICENSE")));
 const intro =
   "Aether is under the Apache License 2.0 (see LICENSE). It is delivered with parts of these packages, under their own licences:";
@@ -120,5 +122,4 @@ replaceOld(at("packages/cli/THIRD-PARTY-NOTICES"), Buffer.from(thirdPartyNotices
 // Hints name pages of the manual.
 rmSync(at("packages/cli/docs"), { recursive: true, force: true });
 cpSync(at("docs"), at("packages/cli/docs"), { recursive: true });
-const contents = ["package.json", "README.md", "LICENSE", "THIRD-PARTY-NOTICES", "bin", "dist", "docs"];
-replaceOld(at("packages/cli/CONTENTS"), Buffer.from(listContents(at("packages/cli"), contents)));
+replaceOld(at("packages/cli/CONTENTS"), Buffer.from(listContents(at("packages/cli"), packageFiles)));

@@ -1,6 +1,6 @@
 /** `npm ci`, `npm pack` and whoever installs the repository by its git URL run this: the bundles are made. Plain JavaScript for old nodes. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";
 import { root, run } from "./install.js";
 
@@ -10,7 +10,19 @@ const isGlobal = process.env["npm_config_global"] === "true";
 
 if (!existsSync(join(root, "node_modules", "esbuild"))) installToBuild();
 run("the build", [".ci/build.ts"]);
+if (isClone) exportClient();
 if (isClone && isGlobal) unlinkClone();
+
+/**
+ * Only in the clone: the repository has the name of packages/cli, so with `exports` of its own it would answer for that package's modules
+ * in the checkout (Node's self-reference).
+ */
+function exportClient() {
+  const path = join(root, "package.json");
+  const client = { types: "./packages/cli/dist/client.d.ts", default: "./packages/cli/dist/client.js" };
+  const exports = { "./client": client, "./package.json": "./package.json" };
+  writeFileSync(path, `${JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), exports }, null, 2)}\n`);
+}
 
 /** `npm install -g GIT-URL` of npm 11 and older prepares the clone as if it were to be installed globally: without its packages. */
 function installToBuild() {

@@ -42,7 +42,9 @@ function typeText(ast: AST.AST): string {
 
 function operationText(key: string, { summary, params = {}, query = {}, payload, success }: Route): string {
   const path = Object.keys(params).map((name) => `${name}: string`);
-  const [body, answer] = [payload, success].map((schema) => (schema === undefined ? "undefined" : typeText(schema.ast)));
+  const [body, answer] = [payload, success].map((schema) =>
+    schema === undefined ? "undefined" : typeText(AST.toEncoded(schema.ast)),
+  );
   return `/** ${summary} */\n${key}: { path: [${path.join(", ")}]; query: ${typeText(Schema.Struct(query).ast)}; body: ${body}; answer: ${answer} };`;
 }
 

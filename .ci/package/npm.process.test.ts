@@ -1,10 +1,11 @@
 /** The npm package as somebody has it who has nothing else of ours: packed, installed into an empty folder, used. */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Operator } from "../../packages/cli/src/testing/operator.ts";
+import { packNpmPackage } from "./npm.ts";
 
 const root = resolve(import.meta.dirname, "../..");
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "aether-installed-")));
@@ -33,11 +34,38 @@ const install = (cwd: string, ...more: readonly string[]) =>
 
 beforeAll(() => {
   // Built before the process tests.
-  const packed = run(join(root, "packages/cli"), "npm", ["pack", "--ignore-scripts", "--pack-destination", folder]);
-  expect(packed).toMatchObject(done);
+  packNpmPackage(root, folder);
   tarball = join(folder, readdirSync(folder).find((name) => name.endsWith(".tgz")) ?? "");
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+/** The example of the manual, with each way to connect. Nothing but the package is installed, not even Node's types. */
+function runClientExample(home: string, env: NodeJS.ProcessEnv, aether: (...words: string[]) => unknown): void {
+  const [, example = ""] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, "docs/reference/client.md"), "utf8")) ?? [];
+  const misuse = `
+    // @ts-expect-error
+    export const noBody = () => aether.settings.put("key");
+    // @ts-expect-error
+    export const noField = async () => (await aether.nodes.list()).nodes[0]?.nam;
+    // @ts-expect-error
+    export const wrongQuery = () => aether.nodes.list({ query: { limit: "2" } });`;
+  writeFileSync(join(home, "typed.mts"), example + misuse);
+  const checked = run(home, join(root, "node_modules/.bin/tsc"), ["--noEmit", "--strict", "--module", "nodenext", "typed.mts"]);
+  expect(checked, checked.stdout).toMatchObject(done);
+
+  expect(aether("operator", "add", "robot", "--file", "robot.pem")).toMatchObject(done);
+  const access = readFileSync(join(home, "robot.pem"), "utf8");
+  const [certificate, ca, key] = access.match(/-----BEGIN.*?-----END.*?-----/gs) ?? [];
+  const endpoints = access.match(/(?<=^endpoint: ).*/gm);
+  for (const [at, options] of [undefined, { accessFile: "robot.pem" }, { ca, certificate, key, endpoints }].entries()) {
+    const program = example.replace("connect()", `connect(${JSON.stringify(options)})`).replace("dark", `dark ${at}`);
+    writeFileSync(join(home, "example.mts"), program);
+    const ran = run(home, process.execPath, ["example.mts"], env);
+    expect(ran, ran.stderr).toMatchObject(done);
+    expect(ran.stdout).toMatch(/^node n1\nnode n2\nnode n3\nchanged by operator:\S+\nnot_found: .*missing.*; .+\n$/);
+    expect(ran.stdout.includes("operator:robot")).toBe(options !== undefined);
+  }
+}
 
 describe("the npm package", () => {
   it("goes from an empty folder to a cluster of three, and to an application that answers", async () => {
@@ -53,6 +81,7 @@ describe("the npm package", () => {
       const [daemon] = operator.instances();
       const words = readFileSync(`/proc/${daemon?.process?.pid}/cmdline`, "utf8").split("\0");
       expect(words).toContain(join(home, "node_modules/@aether/cli/dist/aetherd.js"));
+      runClientExample(home, { HOME: folder, AETHER_HOME: operator.home }, aether);
       expect(aether("init")).toMatchObject(done);
       const deployed = aether("deploy");
       expect(deployed, deployed.stderr).toMatchObject(done);
@@ -64,6 +93,14 @@ describe("the npm package", () => {
       await operator.dispose();
     }
   }, 300_000);
+
+  it("exports only files that it has", () => {
+    const installed = join(folder, "whole/node_modules/@aether/cli");
+    const targets = JSON.stringify(JSON.parse(readFileSync(join(installed, "package.json"), "utf8")).exports).match(
+      /(?<=:")[^"]+/g,
+    );
+    expect(targets?.filter((target) => !existsSync(join(installed, target)))).toEqual([]);
+  });
 
   it("has a list of what is in it, which is true", () => {
     const contents = run(join(folder, "whole/node_modules/@aether/cli"), "sha256sum", ["--check", "--quiet", "CONTENTS"]);

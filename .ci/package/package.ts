@@ -9,6 +9,7 @@ import { parseArgs } from "node:util";
 import { makeMachineBundle } from "./bundle.ts";
 import { listContents } from "./contents.ts";
 import { makeDebianPackage } from "./debian.ts";
+import { packNpmPackage } from "./npm.ts";
 import type { Arch } from "./platform.ts";
 
 const usage = `usage: npm run package -- [--out DIR] [--arch amd64,arm64] [--small | --quick]
@@ -47,11 +48,8 @@ const { version } = JSON.parse(readFileSync(join(command, "package.json"), "utf8
 
 rmSync(out, { recursive: true, force: true });
 mkdirSync(out, { recursive: true });
-// Builds first: it is what the package's prepack does.
-execFileSync("npm", ["pack", "--pack-destination", out, "--loglevel=error"], {
-  cwd: command,
-  stdio: ["ignore", "ignore", "inherit"],
-});
+execFileSync(process.execPath, [join(root, ".ci/prepare.js")], { cwd: root, stdio: ["ignore", "ignore", "inherit"] });
+packNpmPackage(root, out);
 for (const name of wanted) {
   const arch = arches[name] ?? "x64";
   const compression = values.quick ? ["-Znone"] : values.small ? ["-Zxz"] : ["-Zgzip", "-z6"];
