@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 import { toMillis } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { applyLabels, asPeer, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./contract/labels.ts";
 import { awaitInstance, powerInstance, removeInstance, settle, type Daemon, type LocalFolders } from "./local/instance.ts";
 import type { CertificateIssuer } from "./certificates/issuer.ts";
@@ -241,11 +242,7 @@ const nameOf = (id: InstanceId): string => id.split(".")[0] ?? "";
 /** 0 for what is no address. */
 const portOf = (address: string): number => parseAddress(address)?.port ?? 0;
 
-const can = (path: string, mode: number): Promise<boolean> =>
-  access(path, mode).then(
-    () => true,
-    () => false,
-  );
+const can = (path: string, mode: number): Promise<boolean> => succeeds(access(path, mode));
 
 /** What the daemon keeps its log with. npm leaves it out where it is told to, and where it cannot be built. */
 const database = "classic-level";

@@ -1,7 +1,7 @@
 /** What preflight says of the network: is it there, may machines be put into it, do the nodes' port and the way out lead through. */
 import { asked, seen, type Asked } from "../contract/asked.ts";
 import { nearestNames } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import { distinct, isWithin, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { resourceId, subnetId } from "./create-body.ts";
 import { assign, isPermitted, nameOf, readerHint, type Place } from "./preflight-parts.ts";
@@ -155,12 +155,6 @@ function isFor({ properties: rule }: SecurityRule, port: number): boolean {
   ];
   const isTcp = rule.protocol === "*" || rule.protocol.toLowerCase() === "tcp";
   return rule.direction === "Inbound" && isTcp && ranges.some((range) => range === "*" || isWithin(range, port));
-}
-
-/** "7400" or "7000-8000". */
-function isWithin(range: string, port: number): boolean {
-  const [from = 0, to = from] = range.split("-").map(Number);
-  return from <= port && port <= to;
 }
 
 /** Without a public address a machine fetches its bundle only through the subnet's own way out. New subnets have none. */

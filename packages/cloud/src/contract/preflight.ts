@@ -45,3 +45,9 @@ export const verdictOf = ({ ok, verdict }: Pick<PreflightCheck, "ok" | "verdict"
 export const distinct = <M, A>(machines: readonly M[], part: (machine: M) => A | readonly A[] | undefined): readonly A[] => [
   ...new Set(machines.flatMap((machine) => part(machine) ?? []) as readonly A[]),
 ];
+
+/** Is the port in a firewall rule's "7400" or "7000-8000"? */
+export function isWithin(range: string, port: number): boolean {
+  const [from = 0, to = from] = range.split("-").map(Number);
+  return from <= port && port <= to;
+}

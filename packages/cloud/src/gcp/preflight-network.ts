@@ -1,6 +1,6 @@
 /** What preflight says of the network: is it there, may machines be put into it, do the nodes' port and the way out lead through. */
 import { nearestNames } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import { distinct, isWithin, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { asked, seen } from "../contract/asked.ts";
 import { memberOf, roleHint, type Place } from "./preflight-parts.ts";
@@ -133,12 +133,6 @@ function opens({ direction = "INGRESS", disabled = false, allowed = [] }: Firewa
     if (!["tcp", "6", "all"].includes(protocol ?? "")) return false;
     return ports === undefined || ports.some((range) => isWithin(range, port));
   });
-}
-
-/** "7400" or "7000-8000". */
-function isWithin(range: string, port: number): boolean {
-  const [from = 0, to = from] = range.split("-").map(Number);
-  return from <= port && port <= to;
 }
 
 /** Private addresses, and those that the vendor's health checks come from. */

@@ -5,6 +5,7 @@
  */
 import { reject } from "@aether/core/internal/kernel/command";
 import type { Rejection } from "@aether/core/internal/kernel/command";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { Index, NodeId } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort } from "../types.ts";
 
@@ -87,10 +88,7 @@ export class Observations {
   }
 
   private async confirm(port: ConsensusPort): Promise<void> {
-    const confirmed = await port.readBarrier(barrierMs).then(
-      () => true,
-      () => false,
-    );
+    const confirmed = await succeeds(port.readBarrier(barrierMs));
     const asked = this.takeAsked();
     if (confirmed) this.confirmed.push(...asked);
     else this.refuse(asked, unconfirmed);

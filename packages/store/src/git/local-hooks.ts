@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import { constants } from "node:fs";
 import { access, stat } from "node:fs/promises";
 import { resolve } from "node:path";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { Oid } from "./object.ts";
 import { Refused } from "./remote-faults.ts";
 import { branch } from "./repository.ts";
@@ -57,11 +58,7 @@ async function ask(push: HooksOf, name: string, words: readonly string[], env: R
   if (code !== 0) throw new Refused(`${push.dir} refuses the push: ${name} hook declined${said === "" ? "" : ` (${said})`}`);
 }
 
-const isProgram = (path: string): Promise<boolean> =>
-  access(path, constants.X_OK).then(
-    () => true,
-    () => false,
-  );
+const isProgram = (path: string): Promise<boolean> => succeeds(access(path, constants.X_OK));
 
 function run(
   hook: string,

@@ -2,6 +2,7 @@
 import { access, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { registry } from "@aether/core/internal/registry";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/internal/git/object";
@@ -80,11 +81,7 @@ function copyProgress(url: string, say: (text: string) => void): (progress: Prog
   };
 }
 
-const isThere = (path: string): Promise<boolean> =>
-  access(path).then(
-    () => true,
-    () => false,
-  );
+const isThere = (path: string): Promise<boolean> => succeeds(access(path));
 
 /** Runs what reads a commit; what is not as it was written becomes a failure that names it. */
 export async function reading<A>(act: () => Promise<A>): Promise<A> {

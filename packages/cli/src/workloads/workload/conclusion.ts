@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -103,10 +104,5 @@ export async function isListening({ address, type, spec: { template } }: Workloa
   const target = parseAddress(address?.replace(/^https?:\/\/|\/$/g, "") ?? "");
   if (target === null || type === "job" || template.ports[0]?.protocol === "udp") return true;
   const socket = connect({ ...target, signal: AbortSignal.timeout(1_000) });
-  return await once(socket, "connect")
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
+  return await succeeds(once(socket, "connect")).finally(() => socket.destroy());
 }

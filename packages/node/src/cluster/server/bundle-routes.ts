@@ -6,6 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { reject } from "@aether/core/internal/kernel/command";
 import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { MemberReleases } from "../upgrade/member-releases.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 
@@ -46,10 +47,7 @@ export async function sendBundle(releases: MemberReleases, path: string, res: Se
   const tar = spawn("tar", ["-cf", "-", "-C", releases.folder.path, id], { stdio: ["ignore", "pipe", "ignore"] });
   const ended = new Promise((resolve) => tar.once("close", resolve).once("error", resolve));
   res.writeHead(200, { "content-type": "application/gzip" });
-  const isSent = await pipeline(tar.stdout, createGzip({ level: 1, chunkSize: 1 << 18 }), res, { end: false }).then(
-    () => true,
-    () => false,
-  );
+  const isSent = await succeeds(pipeline(tar.stdout, createGzip({ level: 1, chunkSize: 1 << 18 }), res, { end: false }));
   // An archive that lacks files must not look whole.
   if (isSent && (await ended) === 0) res.end();
   else res.destroy();

@@ -1,5 +1,6 @@
 /** A proxy on a real machine: HAProxy or the built-in one, under a guard that ends it at the time that it was last given. */
 import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
 import { obstacleAt } from "./free-port.ts";
@@ -79,11 +80,7 @@ export class GuardedProxy implements ProxyProcess {
     this.#started = { kind, settings, until: 0, program };
     this.renew(until);
     folder.spawn("proxy", guardScript, [folder.dataDir, ...command]);
-    const answers = () =>
-      program.ping().then(
-        () => true,
-        () => false,
-      );
+    const answers = () => succeeds(program.ping());
     const isInTime = await waitUntil(async () => !folder.runs("proxy") || (await answers()), 3 * answerMs);
     if (!isInTime || !folder.runs("proxy"))
       throw new Error(`the proxy does not start: ${folder.lastWordsOf("proxy") || "it says nothing"}`);

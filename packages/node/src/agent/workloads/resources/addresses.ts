@@ -7,6 +7,7 @@ import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { parseAddress } from "@aether/core/internal/kernel/address";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { dynamicPorts, portKey } from "@aether/core/internal/workloads/spec/needs";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { Task } from "../runtime/runtime.ts";
@@ -90,10 +91,7 @@ export class PortClaims {
     const server = createServer((socket) => socket.destroy())
       .listen(`\0aether-port-${port}`)
       .unref();
-    const isOurs = await once(server, "listening").then(
-      () => true,
-      () => false,
-    );
+    const isOurs = await succeeds(once(server, "listening"));
     if (isOurs) this.#claims.set(port, { id, server });
     return isOurs;
   }
