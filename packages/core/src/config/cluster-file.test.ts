@@ -317,3 +317,10 @@ it("a cluster file takes compound times and quoted numbers", () => {
   const { backup } = read(`${local}[backup]\ninterval = "1h30m"\nkeep = "500"\nenabled = "false"\n`);
   expect(backup).toMatchObject({ intervalMs: 5_400_000, keep: 500, enabled: false });
 });
+
+it("names a section that is written as a secret reference", () => {
+  const text = 'security = "${secrets:key}"\n[cluster]\nname = "a"\n[cloud]\nprovider = "local"\n';
+  expect(parseClusterFile(text, { env: {}, readSecret: () => "a secret" })).toMatchObject({
+    errors: [{ line: 1, key: "security", message: "[security] is text" }],
+  });
+});

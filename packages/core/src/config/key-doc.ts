@@ -1,6 +1,8 @@
-/** Building blocks of the cluster file's Schema: what a key's reader wants to know rides on it as an annotation. */
+/** The kinds of value in a cluster file, and how a table of keys becomes a Schema. A key's texts ride on it as an annotation. */
 import * as Effect from "effect/Effect";
 import * as Schema from "effect/Schema";
+import { between, matching } from "../kernel/fields.ts";
+import type { KeyText } from "./toml/keys.ts";
 
 /** What a key's reader wants to know. Shown in the docs and, `rule` and `example`, in errors. */
 export interface KeyDoc {
@@ -21,9 +23,43 @@ export interface KeyDoc {
 export const keyAnnotation = "aether/key";
 export const sectionAnnotation = "aether/section";
 
-export const key = <S extends Schema.Top>(schema: S, doc: KeyDoc): S => schema.annotate({ [keyAnnotation]: doc }) as unknown as S;
+export const annotateKey = <S extends Schema.Top>(schema: S, doc: KeyDoc): S =>
+  schema.annotate({ [keyAnnotation]: doc }) as unknown as S;
 export const section = <S extends Schema.Top>(schema: S, doc: string): S =>
   schema.annotate({ [sectionAnnotation]: doc }) as unknown as S;
-export const word = (pattern: RegExp, expected: string) => Schema.String.check(Schema.isPattern(pattern, { expected }));
 export const orDefault = <S extends Schema.Top>(schema: S, value: S["Encoded"]) =>
   schema.pipe(Schema.withDecodingDefaultKey(Effect.succeed(value)));
+
+type Value<S extends Schema.Top = Schema.Top> = Omit<KeyDoc, "doc" | "example" | "default"> & { readonly schema: S };
+
+export function struct<K extends Readonly<Record<string, Value & KeyText>>>(keys: K) {
+  const fields = Object.entries(keys).map(([name, { schema, otherwise, ...doc }]) => [
+    name,
+    annotateKey(schema, { ...doc, ...(otherwise !== null && { default: otherwise }) }),
+  ]);
+  return Schema.Struct(Object.fromEntries(fields) as { readonly [N in keyof K]: K[N]["schema"] });
+}
+
+export const optional = <S extends Schema.Top>(value: Value<S>) => ({ ...value, schema: Schema.optionalKey(value.schema) });
+export const defaulted = <S extends Schema.Top>(value: Value<S>, written: S["Encoded"]) => ({
+  ...value,
+  schema: orDefault(value.schema, written),
+});
+
+/** A value of this type that `fits`. */
+export const checked = <A>(type: KeyDoc["type"], schema: Schema.Codec<A>, fits: (value: A) => boolean, rule: string) => ({
+  type,
+  schema: schema.check(Schema.makeFilter((value: A) => fits(value) || `Expected ${rule}`)),
+  rule,
+});
+
+export const choice = <const L extends readonly string[]>(words: L, rule: string) =>
+  ({ type: "text", schema: Schema.Literals(words).annotate({ expected: rule }), rule }) as const;
+export const text = (pattern: RegExp, rule: string) => ({ type: "text" as const, schema: matching(pattern, rule), rule });
+export const optionalText = (pattern: RegExp, rule: string) => optional(text(pattern, rule));
+export const whole = ([low, high]: readonly [number, number]) => ({
+  type: "whole number" as const,
+  schema: between(low, high),
+  rule: `${low} to ${high}`,
+});
+export const truth = { type: "true or false", schema: Schema.Boolean, rule: "true or false" } as const;

@@ -2,6 +2,7 @@
 import { changeOf } from "./changes.ts";
 import { headerOf, sections, type SectionDoc } from "./cluster-schema.ts";
 import type { KeyDoc } from "./key-doc.ts";
+import { renderTable } from "./toml/reference.ts";
 
 const head = `# cluster.toml
 
@@ -59,17 +60,9 @@ A complete example for each provider is in \`fixtures/clusters/\`.
 export const renderReference = (): string => [head, references, ...[...sections.values()].map(renderSection)].join("\n");
 
 function renderSection({ name, doc, keys }: SectionDoc): string {
-  const lines = [...keys].map(([key, about]) => renderKey(name, key, about));
-  return [
-    `## ${headerOf(name)}`,
-    "",
-    doc,
-    "",
-    "| key | type | when left out | meaning | for example | changes in a running cluster |",
-    "|---|---|---|---|---|---|",
-    ...lines,
-    "",
-  ].join("\n");
+  const columns = ["key", "type", "when left out", "meaning", "for example", "changes in a running cluster"];
+  const rows = [...keys].map(([key, about]) => renderKey(name, key, about));
+  return `## ${headerOf(name)}\n\n${doc}\n\n${renderTable(columns, rows)}`;
 }
 
 /** What a running cluster makes of another value. */
@@ -79,7 +72,11 @@ function changeText(key: string): string {
   return { now: "at once", machines: "for new machines", restart: "with a restart", scale: "by `aether cluster scale`" }[change];
 }
 
-function renderKey(section: string, key: string, { type, doc, rule, example, default: otherwise, secret }: KeyDoc): string {
+function renderKey(
+  section: string,
+  key: string,
+  { type, doc, rule, example, default: otherwise, secret }: KeyDoc,
+): readonly string[] {
   const cells = [
     `\`${key}\``,
     secret === true ? `${type}, secret` : type,
@@ -88,5 +85,5 @@ function renderKey(section: string, key: string, { type, doc, rule, example, def
     `\`${key} = ${example}\``,
     changeText(`${section}.${key}`),
   ];
-  return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+  return cells.map((cell) => cell.replaceAll("|", "\\|"));
 }

@@ -1,8 +1,10 @@
 /** Reads a file of fence levels (docs/guides/fencing/fencing.md). All faults are told at once, and none repeats a value: it may be a password. */
 import { dirname } from "node:path";
 import * as Schema from "effect/Schema";
-import { KeyTooLarge, scanPositions, type Path, type Position } from "@aether/core/internal/config/positions";
-import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml-text";
+import type { Path, Position } from "@aether/core/internal/config/positions";
+import { parseTomlFile, type Table } from "@aether/core/internal/config/toml/file";
+import { TableReader } from "@aether/core/internal/config/toml/reader";
+import { decodeToml } from "@aether/core/internal/config/toml-text";
 import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/internal/fencing/levels/levels";
 import { faultsOf } from "@aether/core/internal/kernel/define";
 import { nearest } from "@aether/core/internal/kernel/nearest";
@@ -14,8 +16,7 @@ import { readTextFile } from "../../base/terminal/text-file.ts";
 import { ipmiAddress } from "./ipmi-address.ts";
 import { plainFingerprint, readCertificates } from "../../base/pki/device-trust.ts";
 
-type Table = Record<string, unknown>;
-type Fields = Readonly<Record<string, Schema.Codec<unknown, unknown>>>;
+type Field = Schema.Codec<unknown, unknown>;
 type Fault = Position & { readonly message: string };
 
 const [bytesMax, faultsMax, outletsMax, ipmiPort] = [256 * 1024, 50, 4, 623];
@@ -34,31 +35,28 @@ export async function readLevelsFile(path: string): Promise<readonly Level[]> {
 }
 
 function parse(text: string, folder: string): { readonly levels?: readonly Level[]; readonly faults: readonly Fault[] } {
-  const parsed = parseTomlText(text);
-  if ("fault" in parsed) return { faults: [parsed.fault] };
-  try {
-    const [positions, reader] = [scanPositions(parsed.text), new Reader(folder)];
-    const levels = reader.read(parsed.tree);
-    return { levels, faults: reader.faults.map(({ path, message }) => ({ ...positions.of(path), message })) };
-  } catch (error) {
-    if (!(error instanceof KeyTooLarge)) throw error;
-    return { faults: [{ ...error.position, message: error.message }] };
-  }
+  const parsed = parseTomlFile(text);
+  if ("error" in parsed) return { faults: [parsed.error] };
+  const reader = new LevelsReader(folder);
+  const levels = reader.read(parsed.tree);
+  return { levels, faults: reader.faults.map(({ path, message }) => ({ ...parsed.positions.of(path), message })) };
 }
 
+/** A date counts too: its fault is then the missing `type`. */
 const isTable = (value: unknown): value is Table => typeof value === "object" && value !== null && !Array.isArray(value);
 
-class Reader {
-  readonly faults: { readonly path: Path; readonly message: string }[] = [];
+class LevelsReader extends TableReader<Field> {
   readonly #folder: string;
 
   constructor(folder: string) {
+    super();
     this.#folder = folder;
   }
 
   /** The result is valid only without faults. */
   read(tree: Table): readonly Level[] {
-    if (this.#misspelt(tree, ["levels"], []).length > 0) return [];
+    const unknown = Object.keys(tree).filter((key) => key !== "levels");
+    if (unknown.map((key) => this.refuseUnknown([key], ["levels"])).includes("levels")) return [];
     return this.#list(tree["levels"], ["levels"], 0, levelsMax).map((level, at) => this.#level(level, ["levels", at]) as Level);
   }
 
@@ -67,7 +65,7 @@ class Reader {
     const schema = Level.members.find(({ fields }) => fields.type.literal === type);
     if (schema === undefined) return this.#fault([...path, "type"], `type must be one of ${LevelType.literals.join(", ")}`);
     const address = type === "ipmi" && typeof written["host"] === "string" && ipmiAddress(written["host"]);
-    return this.#table({ ...(type === "ipmi" && { port: ipmiPort }), ...written, ...address, type }, schema.fields, path);
+    return this.readTable({ ...(type === "ipmi" && { port: ipmiPort }), ...written, ...address, type }, schema.fields, path);
   }
 
   #list(written: unknown, path: Path, min: number, max: number): readonly Table[] {
@@ -79,19 +77,14 @@ class Reader {
     return [];
   }
 
-  #table(written: Table, fields: Fields, path: Path): Table {
-    const meant = this.#misspelt(written, Object.keys(fields), path);
-    const table: Table = {};
-    for (const [key, schema] of Object.entries(fields)) {
-      if (key in written) table[key] = this.#value(key, written[key], schema, [...path, key]);
-      else if (!meant.includes(key) && !Schema.is(Schema.Struct({ [key]: schema }))({})) this.#fault(path, `${key} is missing`);
-    }
-    return table;
+  protected readAbsent(schema: Field, path: Path): undefined {
+    if (!Schema.is(Schema.Struct({ key: schema }))({})) this.#fault(path.slice(0, -1), `${path.at(-1)} is missing`);
   }
 
-  #value(key: string, written: unknown, schema: Fields[string], path: Path): unknown {
+  protected readValue(written: unknown, schema: Field, path: Path): unknown {
+    const key = path.at(-1);
     if (key === "outlets")
-      return this.#list(written, path, 1, outletsMax).map((outlet, at) => this.#table(outlet, httpsAccess, [...path, at]));
+      return this.#list(written, path, 1, outletsMax).map((outlet, at) => this.readTable(outlet, httpsAccess, [...path, at]));
     let value = [written, unquoted(written)].find((each) => Schema.is(schema)(each)) ?? written;
     if (key === "ca" && typeof written === "string") value = this.#certificates(written, path);
     if (key === "fingerprint" && typeof written === "string") value = plainFingerprint(written);
@@ -106,20 +99,18 @@ class Reader {
     return typeof read === "string" ? read : this.#fault(path, `ca: ${read.fault}`);
   }
 
-  /** Tells of unknown keys, and returns the keys that were meant. */
-  #misspelt(written: Table, known: readonly string[], path: Path): readonly string[] {
-    return Object.keys(written).flatMap((key) => {
-      if (known.includes(key)) return [];
-      const meant = nearest(key.toLowerCase().replace(/^(?:username|login)$/, "user"), known);
-      this.#fault(
-        [...path, key],
-        `${key} is not known here; ${meant === undefined ? `known: ${known.join(", ")}` : `did you mean ${meant}?`}`,
-      );
-      return meant ?? [];
-    });
+  protected refuseUnknown(path: Path, known: readonly string[]): string | undefined {
+    const key = String(path.at(-1));
+    const meant = nearest(key.toLowerCase().replace(/^(?:username|login)$/, "user"), known);
+    this.#fault(
+      path,
+      `${key} is not known here; ${meant === undefined ? `known: ${known.join(", ")}` : `did you mean ${meant}?`}`,
+    );
+    return meant;
   }
 
+  /** One hint stands below all faults of the file. */
   #fault(path: Path, message: string): undefined {
-    this.faults.push({ path, message });
+    this.fault(path, message, "");
   }
 }

@@ -2,7 +2,7 @@
 import type { Path } from "../../config/positions.ts";
 import { jobFaults, type DeclaredJob } from "../release/job.ts";
 import type { ParsedWorkload } from "../../workloads/file/parse.ts";
-import type { Reader } from "../../workloads/file/reader.ts";
+import type { WorkloadReader } from "../../workloads/file/reader.ts";
 import { toSpec } from "../../workloads/file/to-spec.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { jobKeys } from "./schema.ts";
@@ -22,7 +22,7 @@ export const declaredJob = ({ name, before }: ParsedJob, spec: WorkloadSpec): De
 });
 
 export function readJobs(
-  reader: Reader,
+  reader: WorkloadReader,
   tables: readonly Table[],
   services: readonly ParsedService[],
   shared: Shared,
@@ -38,7 +38,7 @@ export function readJobs(
   return jobs;
 }
 
-function readJob(reader: Reader, written: Table, path: Path, shared: Shared): ParsedJob {
+function readJob(reader: WorkloadReader, written: Table, path: Path, shared: Shared): ParsedJob {
   const { name: _name, before: _before, tenant, type = "job", ...table } = written;
   const { name = "", before = [] } = readTable(reader, written, jobKeys, path, Object.keys(written));
   if (tenant !== undefined) reader.fault([...path, "tenant"], "a job has no tenant", "move it to the top of the file");

@@ -1,6 +1,6 @@
 /** The blueprint of the first Aether: `id`, `[[slices]]` and times in fixed units. It is translated to today's form, key by key. */
 import type { Path } from "../../config/positions.ts";
-import { isTable } from "../../workloads/file/reader.ts";
+import { isTable } from "../../config/toml/file.ts";
 import type { SpecFault } from "../../workloads/spec/rules.ts";
 
 type Table = Record<string, unknown>;

@@ -1,12 +1,11 @@
 /** Reads a blueprint (docs/reference/blueprint-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
-import type { ConfigError } from "../../config/cluster-file.ts";
-import { KeyTooLarge, scanPositions, type Path, type Positions } from "../../config/positions.ts";
-import { parseTomlText } from "../../config/toml-text.ts";
+import type { Path } from "../../config/positions.ts";
+import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { jobsMax } from "../release/job.ts";
 import type { Strategy } from "../release/rollout.ts";
 import { routeText } from "../routing/spec.ts";
-import { Reader, type Surroundings } from "../../workloads/file/reader.ts";
+import { WorkloadReader, type Surroundings } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
 import { readJobs, type ParsedJob } from "./job.ts";
 import { translate } from "./original-form.ts";
@@ -32,27 +31,14 @@ export interface Choices {
 
 type Parsed = { readonly ok: Blueprint } | { readonly errors: readonly ConfigError[] };
 
-const errorsMax = 100;
-
 /** An error's `expected` is its remedy. */
-export function parseBlueprint(text: string, around: Surroundings, choices: Choices = {}): Parsed {
-  const parsed = parseTomlText(text);
-  if ("fault" in parsed) {
-    const expected = parsed.fault.expected.startsWith("TOML") ? 'TOML, for example: name = "shop"' : parsed.fault.expected;
-    return { errors: [{ ...parsed.fault, key: "", expected: `expected: ${expected}` }] };
-  }
-  try {
-    return parseTree(parsed.tree, scanPositions(parsed.text), around, choices);
-  } catch (error) {
-    if (!(error instanceof KeyTooLarge)) throw error;
-    return { errors: [{ ...error.position, key: "", message: error.message, expected: "shorten it" }] };
-  }
-}
-
-function parseTree(written: Table, positions: Positions, around: Surroundings, { stage, strategy }: Choices): Parsed {
+export function parseBlueprint(text: string, around: Surroundings, { stage, strategy }: Choices = {}): Parsed {
+  const parsed = parseTomlFile(text, remedies('name = "shop"'));
+  if ("error" in parsed) return { errors: [parsed.error] };
+  const { tree: written, positions } = parsed;
   const translated = translate(written);
   const staged = applyStage(translated.tree, stage);
-  const reader = new Reader(around);
+  const reader = new WorkloadReader(around);
   const blueprint = readBlueprint(reader, staged.tree, around, strategy, translated.slices);
 
   /** A service's variable may be the application's, and any key may be the stage's. */
@@ -73,18 +59,12 @@ function parseTree(written: Table, positions: Positions, around: Surroundings, {
   const isHidden = (translated.slices?.size ?? 0) > 0 && blueprint.services.every(({ content }) => content.routes.length === 0);
   const hidden = isHidden ? ['no slice has a route, so no entrance leads to any; add [[slices.routes]] with path = "/"'] : [];
   if (faults.length === 0) return { ok: { ...blueprint, warnings: [...translated.warnings, ...hidden] } };
-  const errors = faults.map(({ path, message, hint }) => ({
-    ...positions.of(path),
-    key: path.join("."),
-    message,
-    expected: hint,
-  }));
-  const distinct = new Map(errors.map((error) => [`${error.key} ${error.message}`, error]));
-  return { errors: [...distinct.values()].toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, errorsMax) };
+  const distinct = new Map(faults.map((fault) => [`${fault.path.join(".")} ${fault.message}`, fault]));
+  return { errors: locateFaults([...distinct.values()], positions) };
 }
 
 function readBlueprint(
-  reader: Reader,
+  reader: WorkloadReader,
   tree: Table,
   around: Surroundings,
   strategy: Strategy | undefined,

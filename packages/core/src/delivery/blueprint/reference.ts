@@ -2,7 +2,7 @@
 import { jobsMax } from "../release/job.ts";
 import { routesMax } from "../release/release.ts";
 import { servicesMax } from "../deployment/events.ts";
-import { table } from "../../workloads/file/reference.ts";
+import { renderKeyTable } from "../../config/toml/reference.ts";
 import { scalingKeys } from "./scaling.ts";
 import { applicationKeys, deploymentKeys, foreignKeys, jobKeys, routeKeys, serviceKeys, stepKeys } from "./schema.ts";
 
@@ -14,35 +14,35 @@ const foreign = Object.keys(foreignKeys)
 
 export const renderKeys = (): string =>
   [
-    table(
+    renderKeyTable(
       "The application",
       "These keys stand at the top. `[environment]` holds variables for all services and jobs.",
       applicationKeys,
     ),
-    table(
+    renderKeyTable(
       "[[services]]",
       `At most ${servicesMax}. A service also takes every key and table of a [workload file](workload-toml.md) except ${foreign}.`,
       serviceKeys,
     ),
-    table(
+    renderKeyTable(
       "[[services.routes]]",
       `Requests that the [entrances](../guides/delivery/ingress.md) send to the service's first port. At most ${routesMax}.`,
       routeKeys,
     ),
-    table(
+    renderKeyTable(
       "[[jobs]]",
       `At most ${jobsMax} [jobs](../guides/delivery/applications.md#migrations-and-scheduled-jobs). ` +
         `A job also takes every key and table of a [workload file](workload-toml.md) ` +
         "except `tenant`, such as `schedule` and `timeout`.",
       jobKeys,
     ),
-    table("[deployment]", "For all services. `[services.deployment]` overrides its keys for one.", deploymentKeys),
-    table(
+    renderKeyTable("[deployment]", "For all services. `[services.deployment]` overrides its keys for one.", deploymentKeys),
+    renderKeyTable(
       "[[deployment.steps]]",
       "A canary's steps. Without any: 5% for 5m, 25% for 10m, 50% for 10m. A last step of 100% is added; if you write it, its `observe` is the hold.",
       stepKeys,
     ),
-    table(
+    renderKeyTable(
       "[scaling]",
       "Turns [scaling](../guides/delivery/scaling.md) on for all services. `[services.scaling]` does so for one, or overrides its keys.",
       scalingKeys,

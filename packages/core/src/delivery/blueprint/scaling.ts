@@ -4,8 +4,10 @@ import type { Path } from "../../config/positions.ts";
 import { totalMax } from "../release/release.ts";
 import { policyDefaults, ScalingPolicy } from "../scaling/policy.ts";
 import type { Source } from "../../workloads/file/parse.ts";
-import { isTable, type Reader, type Surroundings } from "../../workloads/file/reader.ts";
-import { key, type Decoded } from "../../workloads/file/schema.ts";
+import { isTable } from "../../config/toml/file.ts";
+import type { WorkloadReader, Surroundings } from "../../workloads/file/reader.ts";
+import { key } from "../../config/toml/keys.ts";
+import type { Decoded } from "../../workloads/file/schema.ts";
 import * as is from "../../workloads/file/values.ts";
 import { readTable } from "./tables.ts";
 
@@ -61,7 +63,7 @@ export interface ParsedScaling {
   readonly model: Omit<Source, "key"> | undefined;
 }
 
-export function readScaling(reader: Reader, written: unknown, path: Path): ScalingTable | undefined {
+export function readScaling(reader: WorkloadReader, written: unknown, path: Path): ScalingTable | undefined {
   if (written === undefined) return undefined;
   if (isTable(written)) return readTable(reader, written, scalingKeys, path);
   return reader.fault(path, "scaling must be a table", "write [scaling], and below it max_instances = 10") ?? undefined;
@@ -77,7 +79,7 @@ interface Service {
 
 /** `shared`: the application's table; `own`: the service's. */
 export function scalingOf(
-  reader: Reader,
+  reader: WorkloadReader,
   around: Surroundings,
   [shared, own]: readonly (ScalingTable | undefined)[],
   service: Service,

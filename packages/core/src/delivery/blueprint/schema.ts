@@ -4,7 +4,8 @@ import { servicesMax } from "../deployment/events.ts";
 import { matching } from "../../kernel/fields.ts";
 import { ServiceName, totalMax, Version } from "../release/release.ts";
 import { Match, Strategy } from "../release/rollout.ts";
-import { key, type Decoded } from "../../workloads/file/schema.ts";
+import { key } from "../../config/toml/keys.ts";
+import type { Decoded } from "../../workloads/file/schema.ts";
 import * as is from "../../workloads/file/values.ts";
 import { Host, HostName, Path } from "../routing/spec.ts";
 

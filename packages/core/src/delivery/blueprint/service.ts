@@ -5,7 +5,8 @@ import { inPlaceReason, type Content, type DeclaredService, type Settings } from
 import type { Strategy } from "../release/rollout.ts";
 import { defaultDrain } from "../routing/spec.ts";
 import { readWorkloadTree, type ParsedWorkload } from "../../workloads/file/parse.ts";
-import { isTable, type Reader, type Surroundings } from "../../workloads/file/reader.ts";
+import { isTable } from "../../config/toml/file.ts";
+import type { WorkloadReader, Surroundings } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
 import { slippedKeyWarnings } from "../../workloads/file/slipped-keys.ts";
 import { toSpec } from "../../workloads/file/to-spec.ts";
@@ -46,7 +47,7 @@ export const declaredService = ({ name, settings, content }: ParsedService, spec
 
 const ownTables = ["routes", "deployment", "scaling"];
 
-export function readService(reader: Reader, table: Table, path: Path, shared: Shared): ParsedService {
+export function readService(reader: WorkloadReader, table: Table, path: Path, shared: Shared): ParsedService {
   const { own, ofWorkload } = divided(reader, table, path);
   const keys = readTable(reader, own, serviceKeys, path);
   const { name = shared.defaultName ?? "", min_available: minAvailable = null, concurrency = 0 } = keys;
@@ -108,7 +109,7 @@ export function readService(reader: Reader, table: Table, path: Path, shared: Sh
   };
 }
 
-function divided(reader: Reader, table: Table, path: Path): { readonly own: Table; readonly ofWorkload: Table } {
+function divided(reader: WorkloadReader, table: Table, path: Path): { readonly own: Table; readonly ofWorkload: Table } {
   const [own, ofWorkload]: [Table, Table] = [{}, {}];
   for (const [key, value] of Object.entries(table)) {
     const isOfWorkload = Object.hasOwn(topKeys, key) || sectionsByName.has(key);
@@ -142,7 +143,7 @@ function withDefaults(table: Table, hasRoutes: boolean, { environment, isSlice }
 }
 
 /** `path` begins with the name of its list. */
-export function readWorkload(reader: Reader, table: Table, path: Path, around: Surroundings): ParsedWorkload {
+export function readWorkload(reader: WorkloadReader, table: Table, path: Path, around: Surroundings): ParsedWorkload {
   const { workload, faults } = readWorkloadTree(table, around, "service");
   const reworded = (text: string): string =>
     text

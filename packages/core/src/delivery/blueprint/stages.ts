@@ -1,7 +1,7 @@
 /** `[stages.NAME]` holds what differs in one stage. It is laid over the rest of the blueprint before anything is read. */
 import type { Path } from "../../config/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
-import { isTable } from "../../workloads/file/reader.ts";
+import { isTable } from "../../config/toml/file.ts";
 import type { SpecFault } from "../../workloads/spec/rules.ts";
 
 type Table = Record<string, unknown>;

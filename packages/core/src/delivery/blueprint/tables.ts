@@ -1,5 +1,6 @@
 /** Reads the tables that only a blueprint has. Faults collect in the reader. */
 import type { Path } from "../../config/positions.ts";
+import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";
 import { stepsMax } from "../release/rollout.ts";
@@ -7,15 +8,16 @@ import { usesHttp2 } from "../routing/features.ts";
 import { pathFault, withUpperEscapes } from "../routing/path.ts";
 import { isWildcard } from "../routing/plan.ts";
 import { anyHost, isHttp, type HttpRoute, type Route } from "../routing/spec.ts";
-import { isTable, type Reader } from "../../workloads/file/reader.ts";
+import { isTable, type Table } from "../../config/toml/file.ts";
+import type { WorkloadReader } from "../../workloads/file/reader.ts";
 import { topKeys, type Decoded, type Keys } from "../../workloads/file/schema.ts";
 import { deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
 
-export type Table = Record<string, unknown>;
+export type { Table };
 
 /** `others`: keys that the caller reads itself. */
 export function readTable<K extends Keys>(
-  reader: Reader,
+  reader: WorkloadReader,
   table: Table,
   keys: K,
   path: Path,
@@ -23,31 +25,21 @@ export function readTable<K extends Keys>(
 ): Decoded<K> {
   const known = [...Object.keys(keys), ...others];
   for (const name of Object.keys(table).filter((each) => !known.includes(each))) {
-    const near = nearest(name.toLowerCase(), known);
-    if (path[0] === "services" && path.length > 2 && (Object.hasOwn(topKeys, name) || Object.hasOwn(serviceKeys, name))) {
-      reader.fault([...path, name], `${name} is not known here`, "move it to just below [[services]]");
-      continue;
-    }
-    reader.fault(
-      [...path, name],
-      `${name} is not known here`,
-      near === undefined ? `write one of ${known.join(", ")}` : `did you mean ${near}?`,
-    );
+    const isOfService =
+      path[0] === "services" && path.length > 2 && (Object.hasOwn(topKeys, name) || Object.hasOwn(serviceKeys, name));
+    const hint = isOfService ? "move it to just below [[services]]" : unknownKeyHint(nearest(name.toLowerCase(), known), known);
+    reader.fault([...path, name], `${name} is not known here`, hint);
   }
   return reader.readKeys(Object.fromEntries(Object.entries(table).filter(([name]) => Object.hasOwn(keys, name))), keys, path);
 }
 
 /** `header`: how a person writes one entry. */
-export function readList(reader: Reader, written: unknown, path: Path, header: string, max: number): readonly Table[] {
+export function readList(reader: WorkloadReader, written: unknown, path: Path, header: string, max: number): readonly Table[] {
   if (written === undefined) return [];
-  if (!Array.isArray(written) || !written.every(isTable))
-    return reader.fault(path, `${path.at(-1)} must be a list of tables`, `write ${header} on a line, and its keys below`) ?? [];
-  return written.length <= max
-    ? written
-    : (reader.fault([...path, max], `there are ${written.length} ${path.at(-1)}`, `write at most ${max}`) ?? []);
+  return reader.readEntries(written, path, max, `write ${header} on a line, and its keys below`) ?? [];
 }
 
-export function readDeployment(reader: Reader, written: unknown, path: Path): DeploymentTable {
+export function readDeployment(reader: WorkloadReader, written: unknown, path: Path): DeploymentTable {
   if (written === undefined) return {};
   if (!isTable(written))
     return reader.fault(path, "deployment must be a table", 'write [deployment], and below it strategy = "canary"') ?? {};
@@ -68,7 +60,7 @@ export function readDeployment(reader: Reader, written: unknown, path: Path): De
   return { ...table, steps };
 }
 
-export function readRoutes(reader: Reader, written: unknown, path: Path): readonly Route[] {
+export function readRoutes(reader: WorkloadReader, written: unknown, path: Path): readonly Route[] {
   const routes = readList(reader, written, path, "[[services.routes]]", routesMax).map((table, at): Route => {
     const place = [...path, at];
     const plain = normalised(table);

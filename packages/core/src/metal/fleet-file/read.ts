@@ -1,11 +1,11 @@
 /** Reads fleet files. Every fault is reported, each with its file and line. */
 import * as Schema from "effect/Schema";
-import { KeyTooLarge, scanPositions, type Path, type Position, type Positions } from "../../config/positions.ts";
-import { parseTomlText } from "../../config/toml-text.ts";
+import type { Path, Position, Positions } from "../../config/positions.ts";
+import { isTable, parseTomlFile, type Table } from "../../config/toml/file.ts";
+import { exampleHint, TableReader, unknownKeyHint } from "../../config/toml/reader.ts";
 import { fileKeyOf, type Fault, type Key, type Value } from "../objects/keys.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
-import { isTable } from "../../workloads/file/reader.ts";
 import { parseJsonText } from "./json-text.ts";
 import { allKinds, fleetFrom, kinds, objectText, type Fleet, type Kind } from "./kinds.ts";
 
@@ -29,23 +29,16 @@ export function parseDocument(file: string, text: string): Document | PlacedFaul
       ? { file, tree: value, positions }
       : { file, line: 1, column: 1, message: "this is no object", hint: "put it in { }" };
   }
-  const parsed = parseTomlText(text);
-  if ("fault" in parsed) {
-    const { expected, ...fault } = parsed.fault;
-    return { file, ...fault, hint: `expected: ${expected}` };
-  }
-  try {
-    return { file, tree: parsed.tree, positions: scanPositions(parsed.text) };
-  } catch (error) {
-    if (!(error instanceof KeyTooLarge)) throw error;
-    return { file, ...error.position, message: error.message, hint: "shorten it" };
-  }
+  const parsed = parseTomlFile(text);
+  if (!("error" in parsed)) return { file, ...parsed };
+  const { line, column, message, expected: hint } = parsed.error;
+  return { file, line, column, message, hint };
 }
 
 export function readFleet(documents: readonly Document[]): { readonly fleet: Fleet; readonly faults: readonly PlacedFault[] } {
   const found = new Map(allKinds.map((kind) => [kind, new Map<string, { readonly spec: object; readonly file: string }>()]));
   const faults = documents.flatMap(({ file, tree, positions }) => {
-    const reader = new Reader();
+    const reader = new FleetReader();
     for (const [kind, name, written] of reader.objects(tree)) {
       const [path, objects] = [[fileKeyOf(kind), name], found.get(kind) ?? new Map<string, never>()];
       const earlier = objects.get(name);
@@ -84,18 +77,15 @@ const synonyms = new Map([
   ["device_name", "name"],
 ]);
 
-class Reader {
-  readonly faults: Fault[] = [];
+/** `writtenAs` is the alias by which the file names the key. */
+type WrittenKey = Key & { readonly writtenAs?: string };
 
-  fault(path: Path, message: string, hint: string): undefined {
-    this.faults.push({ path, message, hint });
-  }
-
+class FleetReader extends TableReader<WrittenKey> {
   *objects(tree: Document["tree"]): Iterable<readonly [Kind, string, unknown]> {
     for (const [key, objects] of Object.entries(tree)) {
       const kind = allKinds.find((each) => fileKeyOf(each) === key);
       if (key === "$schema" || objects === null) continue;
-      if (kind === undefined) this.#unknown([key], allKinds.map(fileKeyOf));
+      if (kind === undefined) this.refuseUnknown([key], allKinds.map(fileKeyOf));
       else if (!isTable(objects))
         this.fault([key], `${key} must be a table of objects by name`, `write [${key}.NAME], and its keys below`);
       else
@@ -119,13 +109,8 @@ class Reader {
 
   #parts(value: Value & Partial<Key>, written: unknown, path: Path): unknown {
     const name = path.findLast((part) => typeof part === "string");
-    const wrong = (why = `${name} must be ${value.rule}`) =>
-      this.fault(
-        path,
-        why,
-        value.remedy?.(written) ??
-          (value.example === undefined ? "write its keys in { }" : `for example: ${name} = ${value.example}`),
-      );
+    const example = value.example === undefined ? "write its keys in { }" : exampleHint(name, value.example);
+    const wrong = (why = `${name} must be ${value.rule}`) => this.fault(path, why, value.remedy?.(written) ?? example);
     const { forms, item, keys } = value;
     if (item !== undefined) {
       const entries = isTable(written) ? [written] : written;
@@ -148,48 +133,49 @@ class Reader {
     return wrong(why && `${name}: ${why}`);
   }
 
-  /** A null, as JSON and Nix have it, is a key that is left out. */
-  #table({ keys = {}, aliases = {} }: Value, table: Readonly<Record<string, unknown>>, path: Path): object {
-    const known = Object.keys(keys).map(fileKeyOf);
-    const given = new Map<string, readonly [writtenAs: string, written: unknown]>();
-    const meant = new Set<string | undefined>();
-    for (const [name, written] of Object.entries(table).filter(([, value]) => value !== null)) {
-      const alias = Object.hasOwn(aliases, name) ? aliases[name] : undefined;
-      const key = alias?.key ?? name;
-      const entries =
-        alias && isTable(written)
-          ? Object.entries(written).flatMap(([inner, value]) => (value === null ? [] : [alias.entry(inner, value)]))
-          : null;
-      if (!known.includes(key)) meant.add(this.#unknown([...path, name], known));
-      else if (given.has(key))
-        this.fault([...path, name], `${given.get(key)?.[0]} is given as well`, "write only one of the two");
-      else given.set(key, [name, entries === null ? written : Object.fromEntries(entries)]);
+  /** A null, as JSON and Nix have it, is a key that is left out. The result has the stored names of the keys. */
+  #table({ keys = {}, aliases = {} }: Value, table: Table, path: Path): object {
+    const fileKeys = new Map<string, WrittenKey>(Object.entries(keys).map(([name, key]) => [fileKeyOf(name), key]));
+    const given = new Map<string, unknown>();
+    for (const [writtenAs, written] of withoutNulls(table)) {
+      const alias = Object.hasOwn(aliases, writtenAs) ? aliases[writtenAs] : undefined;
+      const name = alias?.key ?? writtenAs;
+      const key = fileKeys.get(name);
+      if (given.has(name)) {
+        this.fault([...path, writtenAs], `${key?.writtenAs} is given as well`, "write only one of the two");
+        continue;
+      }
+      if (key !== undefined) fileKeys.set(name, { ...key, writtenAs });
+      given.set(
+        name,
+        alias && isTable(written) ? Object.fromEntries(withoutNulls(written).map((entry) => alias.entry(...entry))) : written,
+      );
     }
-    const stored: Record<string, unknown> = {};
-    for (const [name, key] of Object.entries(keys)) {
-      const [writtenAs, written] = given.get(fileKeyOf(name)) ?? [fileKeyOf(name), key.default];
-      if (written !== undefined) stored[name] = this.value(key, written, [...path, writtenAs]);
-      else if (!key.isOptional) this.#missing(path, writtenAs, key, meant.has(writtenAs));
-    }
-    return stored;
+    const read = this.readTable(Object.fromEntries(given), Object.fromEntries(fileKeys), path);
+    return Object.fromEntries(
+      Object.keys(keys).flatMap((name) => (fileKeyOf(name) in read ? [[name, read[fileKeyOf(name)]]] : [])),
+    );
   }
 
-  #missing(path: Path, name: string, { example }: Key, isMisspelt: boolean): void {
-    if (!isMisspelt) this.fault(path, `${name} is missing`, `for example: ${name} = ${example}`);
+  protected readValue(written: unknown, key: WrittenKey, path: Path): unknown {
+    return this.value(key, written, key.writtenAs === undefined ? path : [...path.slice(0, -1), key.writtenAs]);
   }
 
-  /** Gives the key that was probably meant. */
-  #unknown(path: Path, known: readonly string[]): string | undefined {
+  protected readAbsent(key: Key, path: Path): unknown {
+    if (key.default !== undefined) return this.value(key, key.default, path);
+    return key.isOptional
+      ? undefined
+      : this.fault(path.slice(0, -1), `${path.at(-1)} is missing`, exampleHint(path.at(-1), key.example));
+  }
+
+  protected refuseUnknown(path: Path, known: readonly string[]): string | undefined {
     const name = shown(String(path.at(-1)));
     const plain = name.replaceAll(/(?<=[a-z])(?=[A-Z])|-/g, "_").toLowerCase();
-    const near = nearest(synonyms.get(plain) ?? plain, known) ?? nearest(plain, known);
-    this.fault(
-      path,
-      `${name} is not known here`,
-      near === undefined ? `write one of ${known.join(", ")}` : `did you mean ${near}?`,
-    );
-    return near;
+    const meant = nearest(synonyms.get(plain) ?? plain, known) ?? nearest(plain, known);
+    this.fault(path, `${name} is not known here`, unknownKeyHint(meant, known));
+    return meant;
   }
 }
 
+const withoutNulls = (table: Table) => Object.entries(table).filter(([, value]) => value !== null);
 const shown = (name: string): string => (name.length > 70 ? `${name.slice(0, 70)}…` : name);

@@ -1,4 +1,5 @@
 /** The JSON Schema of fleet files, and the tables of docs/reference/fleet-toml.md. */
+import { renderKeyTable, type ReferenceKeys } from "../../config/toml/reference.ts";
 import { fileKeyOf, type Key, type Keys, type Value } from "../objects/keys.ts";
 import { systemKey } from "../objects/objects.ts";
 import { diskTraits, machineTraits, nicTraits } from "../objects/traits.ts";
@@ -71,26 +72,21 @@ export const renderReference = (): string =>
   [
     ...allKinds.map((kind) => {
       const { doc, max, value } = kinds[kind];
-      return section(
-        `[${fileKeyOf(kind)}.NAME]`,
-        `${doc} At most ${max}.`,
-        rowsOf(value.keys ?? {}, "", (key) => sharedTitle(key) === undefined),
-      );
+      const own = flattenKeys(value.keys ?? {}, "", (key) => sharedTitle(key) === undefined);
+      return renderKeyTable(`[${fileKeyOf(kind)}.NAME]`, `${doc} At most ${max}.`, own);
     }),
     ...shared.map(([title, about, keys]) =>
-      section(
+      renderKeyTable(
         title,
         about,
-        rowsOf(keys, "", () => true),
+        flattenKeys(keys, "", () => true),
       ),
     ),
   ].join("\n");
 
-const section = (title: string, about: string, rows: readonly string[]): string =>
-  `## ${title}\n${about}\n\n| key, with an example | meaning | value | when left out |\n|---|---|---|---|\n${rows.join("")}`;
-
-function rowsOf(keys: Keys, prefix: string, isListed: (key: Key) => boolean): readonly string[] {
-  return Object.entries(keys)
+/** The keys of inner tables follow their table's, under dotted names. */
+function flattenKeys(keys: Keys, prefix: string, isListed: (key: Key) => boolean): ReferenceKeys {
+  const rows = Object.entries(keys)
     .filter(([, key]) => isListed(key))
     .flatMap(([name, key]) => {
       const [path, inner] = [prefix + fileKeyOf(name), (key.item ?? key).keys ?? {}];
@@ -100,8 +96,9 @@ function rowsOf(keys: Keys, prefix: string, isListed: (key: Key) => boolean): re
       const links = [...new Set(parts.flatMap((part) => sharedTitle(part) ?? []))].map(
         (title) => `[${title}](#${title.toLowerCase().replaceAll(/\W+/g, "-")})`,
       );
-      const otherwise = isRequired(key) ? "**required**" : key.default === undefined ? "none" : `\`${inlineToml(key.default)}\``;
-      const row = `| \`${path} = ${key.example}\` | ${key.doc} | ${[key.rule, ...links].join("; ")} | ${otherwise} |\n`;
-      return [row, ...rowsOf(inner, `${path}${key.item === undefined ? "" : "[]"}.`, isListed)];
+      const otherwise = key.default === undefined ? "none" : `\`${inlineToml(key.default)}\``;
+      const row = { ...key, rule: [key.rule, ...links].join("; "), otherwise: isRequired(key) ? null : otherwise };
+      return Object.entries({ [path]: row, ...flattenKeys(inner, `${path}${key.item === undefined ? "" : "[]"}.`, isListed) });
     });
+  return Object.fromEntries(rows);
 }

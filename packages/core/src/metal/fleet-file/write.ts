@@ -2,7 +2,7 @@
 import { stringify } from "smol-toml";
 import { fileKeyOf, type Value } from "../objects/keys.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { isTable } from "../../workloads/file/reader.ts";
+import { isTable } from "../../config/toml/file.ts";
 import { allKinds, kinds, specsIn, type Fleet, type Kind } from "./kinds.ts";
 
 export const exportFormats = ["toml", "json", "nix"] as const;

@@ -3,36 +3,26 @@
  * back, its line in the reference, and its JSON Schema.
  */
 import * as Schema from "effect/Schema";
-import { Labels } from "../../kernel/labels.ts";
 import { durationText } from "../../config/backup-settings.ts";
-import { between, listOf, matching } from "../../kernel/fields.ts";
+import type { Fault } from "../../config/toml/file.ts";
+import { word, type KeyText, type Value as PlainValue } from "../../config/toml/keys.ts";
+import { between, listOf } from "../../kernel/fields.ts";
 import { parseBytes, sizeRemedy } from "../../kernel/text/parse-amount.ts";
 import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
 
-/** `path` is of keys as they are written. */
-export interface Fault {
-  readonly path: readonly (string | number)[];
-  readonly message: string;
-  readonly hint: string;
-}
+export type { Fault };
+export { choice, labels, truth, whole, word } from "../../config/toml/keys.ts";
 
 export const faultIf = (isWrong: boolean, path: Fault["path"], message: string, hint: string): readonly Fault[] =>
   isWrong ? [{ path, message, hint }] : [];
 
-export interface Value<A = unknown> {
-  /** Of what is stored. */
-  readonly schema: Schema.Codec<A>;
-  /** Completes "must be …". */
-  readonly rule: string;
-  /** JSON Schema of what is written. Tables and lists have it from their parts. */
-  readonly json?: Readonly<Record<string, unknown>>;
+/** Its `schema` is of what is stored. */
+export interface Value<A = unknown> extends PlainValue<A, A> {
   /** From what is written to what `schema` is asked about, and back. */
   readonly read?: (written: unknown) => unknown;
   readonly write?: (stored: never) => unknown;
   /** A better message than `rule` for what `read` gave. */
   readonly fault?: (read: unknown) => string | undefined;
-  /** A better hint than the example for what is written. */
-  readonly remedy?: (written: unknown) => string | undefined;
   /** For a table: its keys, by their stored names. */
   readonly keys?: Keys;
   /** For a table: other names of keys whose value is a table, and how each entry of that is rewritten. */
@@ -47,10 +37,7 @@ export interface Value<A = unknown> {
   readonly item?: Value;
 }
 
-export interface Key<A = unknown, Optional extends boolean = boolean> extends Value<A> {
-  readonly doc: string;
-  /** As TOML. */
-  readonly example: string;
+export interface Key<A = unknown, Optional extends boolean = boolean> extends Value<A>, Omit<KeyText, "otherwise"> {
   readonly isOptional: Optional;
   /** What a file that leaves it out is read as. */
   readonly default?: unknown;
@@ -120,12 +107,6 @@ export const list = <A>(item: Value<A>, max: number): Value<readonly A[]> => ({
   read: (written) => (Array.isArray(written) && item.read !== undefined ? written.map(item.read) : written),
 });
 
-export const word = (pattern: RegExp, rule: string): Value<string> => ({
-  schema: matching(pattern, rule),
-  rule,
-  json: { type: "string", pattern: pattern.source },
-});
-
 /** Text that is stored in one spelling. `canonical` gives it, or null for what is wrong. */
 export const spelled = (canonical: (text: string) => string | null, rule: string): Value<string> => ({
   schema: Schema.String.check(
@@ -136,30 +117,10 @@ export const spelled = (canonical: (text: string) => string | null, rule: string
   read: (written) => (typeof written === "string" && written.length <= 256 ? canonical(written) : null),
 });
 
-export const choice = <const L extends readonly string[]>(...words: L): Value<L[number]> => ({
-  schema: Schema.Literals(words),
-  rule: words.length === 1 ? `${words[0]}` : `one of ${words.join(", ")}`,
-  json: { enum: words },
-});
-
-export const whole = (minimum: number, maximum: number): Value<number> => ({
-  schema: between(minimum, maximum),
-  rule: `a whole number from ${minimum} to ${maximum}`,
-  json: { type: "integer", minimum, maximum },
-});
-
-export const truth: Value<boolean> = { schema: Schema.Boolean, rule: "true or false", json: { type: "boolean" } };
-
 export const objectName = word(
   /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/,
   "a name of 1 to 63 letters, digits and inner . _ -",
 );
-
-export const labels: Value<typeof Labels.Type> = {
-  schema: Labels,
-  rule: "a table of at most 64 texts, with lower-case keys",
-  json: { type: "object", additionalProperties: { type: "string", maxLength: 128 }, maxProperties: 64 },
-};
 
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];
 

@@ -1,11 +1,11 @@
 /** The section `[backup]` of a workload file, and the policy that it stands for. */
+import { key } from "../../config/toml/keys.ts";
 import { defaultBackupPolicy, HostKey, Location, Method, Region, SecretReference } from "../spec/backup.ts";
 import type { BackupPolicy } from "../spec/backup.ts";
 import { scheduleOf } from "../spec/cron.ts";
 import { Name } from "../spec/spec.ts";
 import * as is from "./values.ts";
 
-const key = <A>(value: is.Value<A>, example: string, otherwise: string, doc: string) => ({ ...value, example, otherwise, doc });
 const secret = (name: string, doc: string) => ({
   ...key(is.value(SecretReference, "a reference to a secret"), `"\${secrets:backup/${name}}"`, "none", doc),
   secret: true as const,

@@ -1,12 +1,10 @@
 /** The sections `[health]` and `[readiness]` of a workload file. */
-import * as Schema from "effect/Schema";
+import { key } from "../../config/toml/keys.ts";
 import * as is from "./values.ts";
-
-const key = <A>(value: is.Value<A>, example: string, otherwise: string, doc: string) => ({ ...value, example, otherwise, doc });
 
 const keys = {
   type: key(
-    is.oneOf(Schema.Literals(["exec", "tcp", "http"])),
+    is.choice("exec", "tcp", "http"),
     '"http"',
     "exec with `command`, http with `path` or `headers`, else tcp",
     "How to check.",
@@ -34,12 +32,14 @@ const keys = {
 };
 const failures = (doc: string) => key(is.whole(1, 1_000), "5", "`3`", doc);
 
+const check = "[check](../guides/workloads/workloads.md#health-and-readiness)";
+
 export const healthSection = {
-  doc: "An instance that fails this [check](../guides/workloads/workloads.md#health-and-readiness) is restarted. Until it passes, it is not ready.",
+  doc: `An instance that fails this ${check} is restarted. Until it passes, it is not ready.`,
   keys: { ...keys, failures: failures("So many in a row count as a crash.") },
 };
 
 export const readinessSection = {
-  doc: "An instance that fails this [check](../guides/workloads/workloads.md#health-and-readiness) gets no traffic, and is never restarted for it.",
+  doc: `An instance that fails this ${check} gets no traffic, and is never restarted for it.`,
   keys: { ...keys, failures: failures("So many in a row end its traffic. One pass brings it back.") },
 };

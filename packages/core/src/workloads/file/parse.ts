@@ -1,12 +1,11 @@
 /** Reads a workload file (docs/reference/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
-import type { ConfigError } from "../../config/cluster-file.ts";
-import { KeyTooLarge, scanPositions, type Path } from "../../config/positions.ts";
-import { parseTomlText } from "../../config/toml-text.ts";
+import type { Path } from "../../config/positions.ts";
+import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
 import { splitZone } from "../spec/cron.ts";
 import { resolves } from "../spec/references.ts";
 import { specFaults } from "../spec/rules.ts";
 import { misspelling } from "./misspelt-reference.ts";
-import { Reader, type Surroundings } from "./reader.ts";
+import { WorkloadReader, type Surroundings } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { slippedKeyWarnings } from "./slipped-keys.ts";
 import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
@@ -28,30 +27,12 @@ export interface ParsedWorkload {
 }
 type Parsed = { readonly ok: ParsedWorkload } | { readonly errors: readonly ConfigError[] };
 
-const errorsMax = 100;
-
 /** `defaultName` counts when the file names none. An error's `expected` is its remedy. */
 export function parseWorkloadFile(text: string, around: Surroundings, defaultName = ""): Parsed {
-  const parsed = parseTomlText(text);
-  if ("fault" in parsed) {
-    const expected = parsed.fault.expected.startsWith("TOML") ? 'TOML, for example: name = "web"' : parsed.fault.expected;
-    return { errors: [{ ...parsed.fault, key: "", expected: `expected: ${expected}` }] };
-  }
-  try {
-    const positions = scanPositions(parsed.text);
-    const { workload, faults } = readWorkloadTree(parsed.tree, around, defaultName);
-    if (faults.length === 0) return { ok: workload };
-    const errors = faults.map(({ path, message, hint }) => ({
-      ...positions.of(path),
-      key: path.join("."),
-      message,
-      expected: hint,
-    }));
-    return { errors: errors.toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, errorsMax) };
-  } catch (error) {
-    if (!(error instanceof KeyTooLarge)) throw error;
-    return { errors: [{ ...error.position, key: "", message: error.message, expected: "shorten it" }] };
-  }
+  const parsed = parseTomlFile(text, remedies('name = "web"'));
+  if ("error" in parsed) return { errors: [parsed.error] };
+  const { workload, faults } = readWorkloadTree(parsed.tree, around, defaultName);
+  return faults.length === 0 ? { ok: workload } : { errors: locateFaults(faults, parsed.positions) };
 }
 
 /** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
@@ -68,12 +49,12 @@ export function readWorkloadTree(tree: Record<string, unknown>, around: Surround
 
 /** What is a reference depends on the file's ports, volumes and `uses`. A file without any gives the spec that it always gave. */
 function readWithReferences(tree: Record<string, unknown>, around: Surroundings) {
-  const plain = new Reader(around);
+  const plain = new WorkloadReader(around);
   const plainFile = plain.read(tree);
   if (plain.candidates.length === 0) return { reader: plain, file: plainFile };
   const { template } = toSpec(plainFile, {});
   const references = new Set(plain.candidates.flatMap(({ inner }) => (resolves(template, inner) ? inner : [])));
-  const reader = references.size === 0 ? plain : new Reader(around, references);
+  const reader = references.size === 0 ? plain : new WorkloadReader(around, references);
   const file = reader === plain ? plainFile : reader.read(tree);
   for (const { path, inner } of plain.candidates) {
     const fault = references.has(inner) ? undefined : misspelling(template, inner, references.size > 0);
@@ -95,7 +76,7 @@ function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Sourc
 }
 
 /** What the stored spec no longer shows. */
-function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings, reader: Reader): void {
+function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings, reader: WorkloadReader): void {
   const lacks = (value: unknown, ...path: Path): boolean => value === undefined && !reader.isBroken(path);
   if (lacks(file.name, "name") && !isName(name)) reader.fault(["name"], "name is missing", 'for example: name = "web"');
   if (file.type === "daemon" && file.replicas !== undefined)
@@ -145,7 +126,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings
 const needsShell = /^[\w=:/.-]{0,200}\$[{(]?(?:PORT\b|AETHER_)\S*$/;
 
 /** The leader's rules, on a spec with stand-ins for the digests. */
-function checkSpec({ file, sources }: ParsedWorkload, reader: Reader): void {
+function checkSpec({ file, sources }: ParsedWorkload, reader: WorkloadReader): void {
   const pinned = Object.fromEntries(sources.map(({ key }) => [key, { digest: `sha256:${"0".repeat(64)}`, name: `the ${key}` }]));
   const isLost = (key: keyof WorkloadFile): boolean => file[key] === undefined && reader.isBroken([key]);
   const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);

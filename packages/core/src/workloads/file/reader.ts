@@ -1,24 +1,16 @@
-/** Decodes a parsed workload file key by key, so that one wrong key hides no other. */
+/** Decodes a parsed workload file, or the tables of a blueprint: fills in `${env:…}`, checks each value, and includes the files it names. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
 import type { Path } from "../../config/positions.ts";
 import type { ReferenceSources } from "../../config/references.ts";
+import { isTable, type Table } from "../../config/toml/file.ts";
+import { exampleHint, TableReader } from "../../config/toml/reader.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
-import type { SpecFault } from "../spec/rules.ts";
 import { EnvFiles } from "./env-file.ts";
 import { interpolate } from "./interpolate.ts";
-import {
-  headerOf,
-  sectionsByName,
-  topKeys,
-  type Decoded,
-  type Key,
-  type Keys,
-  type Section,
-  type WorkloadFile,
-} from "./schema.ts";
+import { headerOf, sections, topKeys, type Decoded, type Key, type Keys, type Section, type WorkloadFile } from "./schema.ts";
 import { moveUp } from "./slipped-keys.ts";
-import { adviceFor, meantKey } from "./synonyms.ts";
+import { explainUnknownKey } from "./synonyms.ts";
 
 /** The computer on which the file is read. Paths are as the file has them. */
 export interface Surroundings {
@@ -29,169 +21,164 @@ export interface Surroundings {
   readonly readText: (path: string) => string | { readonly cause: string };
 }
 
-type Table = Record<string, unknown>;
-export const isTable = (value: unknown): value is Table =>
-  typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date);
+const rootKeys = { ...topKeys, ...sections };
 
-const isTopKey = (name: string): boolean => Object.hasOwn(topKeys, name) || sectionsByName.has(name);
-
-export class Reader {
-  /** With paths of the file. */
-  readonly faults: SpecFault[] = [];
+export class WorkloadReader extends TableReader<Key | Section> {
   /** Of values that are valid, and may surprise. */
   readonly notes: string[] = [];
-  /** Keys that are wrong or misspelt. What follows from their absence is not worth telling. */
-  readonly #broken = new Set<string>();
-  /** What has the form of a reference to the instance. */
+  /** What has the form of a reference to the instance, such as `${ports:web}`. */
   readonly candidates: { readonly path: Path; readonly inner: string }[] = [];
-  readonly #around: Surroundings;
+  /** Keys that are wrong or misspelt. What follows from their absence is not reported. */
+  readonly #broken = new Set<string>();
+  readonly #computer: Surroundings;
   readonly #references: ReadonlySet<string> | undefined;
 
   /** `references`: the candidates that an earlier reading has found to be references. */
-  constructor(around: Surroundings, references?: ReadonlySet<string>) {
-    this.#around = around;
+  constructor(computer: Surroundings, references?: ReadonlySet<string>) {
+    super();
+    this.#computer = computer;
     this.#references = references;
   }
 
   read(tree: Table): WorkloadFile {
-    const file: WorkloadFile = this.#table(tree, topKeys, []);
+    const file: WorkloadFile = this.readTable(tree, rootKeys, []);
     return {
       ...file,
-      ...(file.env_file && { environment: { ...this.#envFiles(file.env_file, file.environment), ...file.environment } }),
+      ...(file.env_file && { environment: { ...this.#readEnvFiles(file.env_file, file.environment), ...file.environment } }),
       ...(this.#references && { references: true }),
     };
   }
 
-  /** A table of another kind of file. The caller has dealt with keys that are not known. */
-  readKeys<K extends Keys>(table: Table, keys: K, path: Path): Decoded<K> {
-    return this.#table(table, keys, path);
-  }
-
-  isBroken(path: Path): boolean {
-    return path.some((_, at) => this.#broken.has(path.slice(0, at + 1).join(".")));
-  }
-
-  fault(path: Path, message: string, hint: string): undefined {
-    this.faults.push({ path, message, hint });
-    this.#broken.add(path.join("."));
-  }
-
-  #table(written: Table, keys: Keys, path: Path): Table {
-    const table: Table = {};
-    for (const [name, value] of Object.entries(written)) {
-      const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
-      const section = path.length === 0 ? sectionsByName.get(name) : undefined;
-      const decoded = key
-        ? this.#value(value, key, [...path, name])
-        : section
-          ? this.#section(value, section, name)
-          : this.#unknown(name, value, keys, path);
-      if (decoded !== undefined) table[name] = decoded;
-    }
+  /** In a table with `source`, that file gives the value of the key that may hold secrets: `content` or `user_data`. */
+  readKeys<K extends Keys>(written: Table, keys: K, path: Path): Decoded<K> {
+    const table = this.readTable(written, keys, path);
+    const { source } = table;
     for (const [name, key] of Object.entries(keys)) {
-      if (key.secret === true && typeof table["source"] === "string") {
-        if (name in table) this.fault([...path, "source"], `${name} is given as well`, "write only one of the two");
-        else table[name] = this.#included(table["source"], key, [...path, "source"]);
-      }
-      if (key.otherwise === null && !(name in table) && !this.isBroken([...path, name]))
-        this.fault([...path, name], `${name} is missing`, `for example: ${name} = ${key.example}`);
+      if (key.secret !== true || typeof source !== "string") continue;
+      if (name in table) this.fault([...path, "source"], `${name} is given as well`, "write only one of the two");
+      else table[name] = this.#includeFile(source, key, [...path, "source"]);
     }
     return table;
   }
 
-  #section(written: unknown, { keys, entriesMax }: Section, name: string): unknown {
-    if (entriesMax === undefined && isTable(written)) return this.#table(written, keys, [name]);
-    if (entriesMax === undefined || !Array.isArray(written) || !written.every(isTable)) {
-      const hint = `write ${headerOf(name)} on a line, and its keys below: ${Object.keys(keys).join(", ")}`;
-      return this.fault([name], `${name} must be ${entriesMax === undefined ? "a table" : "a list of tables"}`, hint);
-    }
-    if (written.length > entriesMax)
-      return this.fault([name, entriesMax], `there are ${written.length} ${name}`, `write at most ${entriesMax}`);
-    return written.map((entry, at) => this.#table(entry, keys, [name, at]));
+  /** The tables of a list such as `[[ports]]`, not yet decoded. `hint` says how one is written. */
+  readEntries(written: unknown, path: Path, max: number, hint: string): readonly Table[] | undefined {
+    if (!Array.isArray(written) || !written.every(isTable))
+      return this.fault(path, `${path.at(-1)} must be a list of tables`, hint);
+    if (written.length <= max) return written;
+    return this.fault([...path, max], `there are ${written.length} ${path.at(-1)}`, `write at most ${max}`);
   }
 
-  #value(written: unknown, key: Key, path: Path): unknown {
-    const filled = this.#filled(written, key, path);
+  /** Whether this key, or a table above it, is wrong or misspelt. */
+  isBroken(path: Path): boolean {
+    return path.some((_, at) => this.#broken.has(path.slice(0, at + 1).join(".")));
+  }
+
+  override fault(path: Path, message: string, hint: string): undefined {
+    super.fault(path, message, hint);
+    this.#broken.add(path.join("."));
+  }
+
+  /** As written, so that notes come in the order of the file. */
+  protected override orderKeys(written: readonly string[], known: readonly string[]): readonly string[] {
+    return [...written, ...known];
+  }
+
+  protected readValue(written: unknown, key: Key | Section, path: Path): unknown {
+    if ("keys" in key) return this.#readSection(written, key, String(path[0]));
+    const value = this.#interpolate(written, key, path);
     if (this.isBroken(path)) return undefined;
     const decode = Schema.decodeUnknownOption(key.schema);
     // TOML has a reference only in quotes, also where a number is meant.
-    const decoded = Option.orElse(decode(filled), () => decode(unquoted(filled)));
-    if (Option.isSome(decoded) && !(written instanceof Date)) {
-      const note = key.note?.(filled);
-      if (note !== undefined) this.notes.push(`${path.at(-1)} = ${JSON.stringify(filled)} ${note}`);
-      return decoded.value;
-    }
-    const [rule, example] = [`${path.at(-1)} must be ${key.rule}`, `for example: ${path.at(-1)} = ${key.example}`];
-    const entries = isTable(filled) && Option.isSome(decode({})) ? Object.entries(filled) : [];
-    const wrong = entries.filter(([name, item]) => Option.isNone(decode({ [name]: item })));
-    if (wrong.length === 0) return this.fault(path, rule, key.remedy?.(filled) ?? example);
-    for (const [name, item] of wrong) {
-      const place = [...path, name];
-      if (isTopKey(name) && typeof item !== "string") this.fault(place, `${name} stands in ${path.at(-1)}`, moveUp);
-      // TOML forgets how a number was written: 1.10 is 1.1.
-      else if (["number", "boolean"].includes(typeof item) && Option.isSome(decode({ [name]: "1" })))
-        this.fault(place, `${name} must be a text`, `put it in quotes, such as ${name} = "${JSON.stringify(item)}"`);
-      else this.fault(place, rule, example);
-    }
-    return undefined;
+    const decoded = Option.orElse(decode(value), () => decode(unquoted(value)));
+    if (Option.isNone(decoded) || written instanceof Date) return this.#refuseValue(value, key, path);
+    const note = key.note?.(value);
+    if (note !== undefined) this.notes.push(`${path.at(-1)} = ${JSON.stringify(value)} ${note}`);
+    return decoded.value;
   }
 
-  #filled(written: unknown, key: Key, path: Path): unknown {
-    if (Array.isArray(written)) return written.map((item) => this.#filled(item, key, path));
+  protected readAbsent(key: Key | Section, path: Path): undefined {
+    if ("keys" in key || key.otherwise !== null || this.isBroken(path)) return;
+    this.fault(path, `${path.at(-1)} is missing`, exampleHint(path.at(-1), key.example));
+  }
+
+  protected refuseUnknown(path: Path, known: readonly string[], written: unknown): undefined {
+    const table = path.slice(0, -1);
+    const name = String(path.at(-1));
+    const { hint, meant } = explainUnknownKey(name, written, known, table);
+    if (meant !== undefined) this.#broken.add(meant.join("."));
+    this.fault(path, `${name} is not known${table.length === 0 ? "" : ` in ${headerOf(String(table[0]))}`}`, hint);
+  }
+
+  #readSection(written: unknown, { keys, entriesMax }: Section, name: string): unknown {
+    const hint = `write ${headerOf(name)} on a line, and its keys below: ${Object.keys(keys).join(", ")}`;
+    if (entriesMax !== undefined)
+      return this.readEntries(written, [name], entriesMax, hint)?.map((entry, at) => this.readKeys(entry, keys, [name, at]));
+    return isTable(written) ? this.readKeys(written, keys, [name]) : this.fault([name], `${name} must be a table`, hint);
+  }
+
+  /** In a table of free names, such as `environment`, each wrong entry is reported at its own line. */
+  #refuseValue(value: unknown, key: Key, path: Path): undefined {
+    const accepts = (table: Table): boolean => Option.isSome(Schema.decodeUnknownOption(key.schema)(table));
+    const rule = `${path.at(-1)} must be ${key.rule}`;
+    const example = exampleHint(path.at(-1), key.example);
+    const entries = isTable(value) && accepts({}) ? Object.entries(value) : [];
+    const wrong = entries.filter(([name, item]) => !accepts({ [name]: item }));
+    if (wrong.length === 0) return this.fault(path, rule, key.remedy?.(value) ?? example);
+    for (const [name, item] of wrong) {
+      const entry = [...path, name];
+      if (Object.hasOwn(rootKeys, name) && typeof item !== "string")
+        this.fault(entry, `${name} stands in ${path.at(-1)}`, moveUp);
+      // TOML forgets how a number was written: 1.10 is 1.1.
+      else if (["number", "boolean"].includes(typeof item) && accepts({ [name]: "1" }))
+        this.fault(entry, `${name} must be a text`, `put it in quotes, such as ${name} = "${JSON.stringify(item)}"`);
+      else this.fault(entry, rule, example);
+    }
+  }
+
+  /** A copy with `${env:…}` filled in, in texts at any depth. */
+  #interpolate(written: unknown, key: Key, path: Path): unknown {
+    if (Array.isArray(written)) return written.map((item) => this.#interpolate(item, key, path));
     if (isTable(written))
-      return Object.fromEntries(Object.entries(written).map(([name, item]) => [name, this.#filled(item, key, [...path, name])]));
+      return Object.fromEntries(
+        Object.entries(written).map(([name, item]) => [name, this.#interpolate(item, key, [...path, name])]),
+      );
     if (typeof written !== "string") return written;
     const references = key.refers && this.#references;
-    const { text, faults, candidates } = interpolate(written, this.#around.env, key.secret === true, references);
+    const { text, faults, candidates } = interpolate(written, this.#computer.env, key.secret === true, references);
     if (key.refers) for (const inner of candidates) this.candidates.push({ path, inner });
     for (const { message, expected } of faults) this.fault(path, message, `expected: ${expected}`);
     return text;
   }
 
-  #envFiles(sources: readonly string[], overridden: WorkloadFile["environment"] = {}): WorkloadFile["environment"] {
-    const [files, path] = [new EnvFiles(this.#around.env), ["env_file"]];
+  #readEnvFiles(sources: readonly string[], overridden: WorkloadFile["environment"] = {}): WorkloadFile["environment"] {
+    const files = new EnvFiles(this.#computer.env);
+    const path = ["env_file"];
     for (const source of sources) {
-      const text = this.#around.readText(source);
-      if (typeof text !== "string")
-        return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");
+      const text = this.#readText(source, path);
+      if (text === undefined) return undefined;
       const fault = files.read(text);
       if (fault !== undefined) return this.fault(path, `${source}, line ${fault.line}: ${fault.message}`, fault.hint);
     }
     this.notes.push(...[...files.warnings].map((warning) => `env_file: ${warning}`));
     const variables = Object.entries(files.variables).filter(([name]) => !Object.hasOwn(overridden, name));
-    return this.#value(Object.fromEntries(variables), topKeys.environment, path) as WorkloadFile["environment"];
+    return this.readValue(Object.fromEntries(variables), topKeys.environment, path) as WorkloadFile["environment"];
   }
 
-  #included(source: string, key: Key, path: Path): unknown {
-    if (this.#around.isFolder?.(source) === true)
-      return this.fault(
-        path,
-        `${source} is a folder`,
-        `name one text file, or ship the folder: artifact = ${JSON.stringify(source)}`,
-      );
-    const text = this.#around.readText(source);
-    if (typeof text !== "string")
-      return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");
-    const filled = this.#filled(text, key, path);
-    return Schema.is(key.schema)(filled) ? filled : this.fault(path, `${source} must be ${key.rule}`, "make it an artifact");
+  #includeFile(source: string, key: Key, path: Path): unknown {
+    if (this.#computer.isFolder?.(source) === true) {
+      const hint = `name one text file, or ship the folder: artifact = ${JSON.stringify(source)}`;
+      return this.fault(path, `${source} is a folder`, hint);
+    }
+    const text = this.#readText(source, path);
+    if (text === undefined) return undefined;
+    const content = this.#interpolate(text, key, path);
+    return Schema.is(key.schema)(content) ? content : this.fault(path, `${source} must be ${key.rule}`, "make it an artifact");
   }
 
-  #unknown(name: string, value: unknown, keys: Keys, path: Path): undefined {
-    const known = [...Object.keys(keys), ...(path.length === 0 ? sectionsByName.keys() : [])];
-    const say = (hint: string, meant: Path = []): undefined => {
-      this.#broken.add(meant.join("."));
-      this.fault([...path, name], `${name} is not known${path.length === 0 ? "" : ` in ${headerOf(String(path[0]))}`}`, hint);
-    };
-    if (Object.hasOwn(topKeys, name) || (path.length > 0 && name === "instances")) return say(moveUp, [name]);
-    const advice = path.length === 0 ? adviceFor(name) : undefined;
-    if (advice !== undefined) return say(advice);
-    const near = meantKey(name, known);
-    if (near !== undefined) return say(`did you mean ${sectionsByName.has(near) ? headerOf(near) : near}?`, [...path, near]);
-    if (isTable(value) && Object.keys(value).some((inner) => Object.hasOwn(topKeys, inner)))
-      return say("move its keys to the top of the file, above the first [section]");
-    const homes = [...sectionsByName].filter(([, section]) => Object.hasOwn(section.keys, name)).map(([home]) => headerOf(home));
-    return say(
-      path.length === 0 && homes.length > 0 ? `it belongs in ${homes.join(" or ")}` : `write one of ${known.join(", ")}`,
-    );
+  #readText(source: string, path: Path): string | undefined {
+    const text = this.#computer.readText(source);
+    if (typeof text === "string") return text;
+    return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");
   }
 }

@@ -1,5 +1,5 @@
 /** Every key of a workload file. The parser, its errors and docs/reference/workload-toml.md all come from here. */
-import * as Schema from "effect/Schema";
+import { key, type KeyText } from "../../config/toml/keys.ts";
 import { GroupName, LabelKey } from "../../kernel/labels.ts";
 import { NodeName } from "../../kernel/fields.ts";
 import { backupSection } from "./backup-section.ts";
@@ -18,12 +18,7 @@ import {
 import { healthSection, readinessSection } from "./check-sections.ts";
 import * as is from "./values.ts";
 
-export interface Key<A = unknown> extends is.Value<A> {
-  /** As TOML. */
-  readonly example: string;
-  /** What holds when it is left out: TOML in backticks, or words. Null: it is required. */
-  readonly otherwise: string | null;
-  readonly doc: string;
+export interface Key<A = unknown> extends is.Value<A>, KeyText {
   /** It may hold `${secrets:…}`. */
   readonly secret?: true;
 }
@@ -36,14 +31,7 @@ export interface Section {
   readonly entriesMax?: number;
 }
 
-export const key = <A>(value: is.Value<A>, example: string, otherwise: string | null, doc: string): Key<A> => ({
-  ...value,
-  example,
-  otherwise,
-  doc,
-});
 const withSecrets = <A>(plain: Key<A>): Key<A> => ({ ...plain, secret: true, refers: true });
-const choice = <const L extends readonly string[]>(...words: L) => is.oneOf(Schema.Literals(words));
 
 export const runKeys = {
   name: key(is.name, '"web"', "the file's name", "A file with the name of an existing workload updates it."),
@@ -78,7 +66,7 @@ export const runKeys = {
   timeout: key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
   singleton: key(is.truth, "true", "`false`", "Never runs twice at a time."),
   when_cut_off: key(
-    choice("stop", "run"),
+    is.choice("stop", "run"),
     '"run"',
     "as the pool says",
     "What a singleton does [without members](../guides/fencing/fencing.md#stop-or-run-on).",
@@ -128,8 +116,8 @@ export const placingKeys = {
 };
 
 export const machineKeys = {
-  engine: key(choice("qemu", "firecracker"), '"qemu"', "qemu", "The hypervisor."),
-  machine: key(choice("q35", "microvm"), '"microvm"', "q35", "QEMU's machine type."),
+  engine: key(is.choice("qemu", "firecracker"), '"qemu"', "qemu", "The hypervisor."),
+  machine: key(is.choice("q35", "microvm"), '"microvm"', "q35", "QEMU's machine type."),
   kernel: key(is.location, '"./vmlinuz"', "the image boots by itself", "Firecracker and microvm need one."),
   initrd: key(is.location, '"./initrd.img"', "none", "The kernel's initial RAM disk."),
   kernel_args: key(is.textOf(2_048), '"root=/dev/vda1"', "none", "Added to the kernel's command line."),
@@ -147,7 +135,7 @@ export const sections = {
     entriesMax: 32,
     keys: {
       name: key(is.name, '"web"', "its protocol", "Names the variable `AETHER_PORT_<NAME>`."),
-      protocol: key(choice("http", "https", "tcp", "udp"), '"tcp"', '`"http"`', "With http and https the address is a URL."),
+      protocol: key(is.choice("http", "https", "tcp", "udp"), '"tcp"', '`"http"`', "With http and https the address is a URL."),
       host: key(port, "8080", "the node picks a free one", "The port on the node."),
       to: key(port, "80", "as on the node", "The port inside a container or machine."),
       service: key(
@@ -199,12 +187,7 @@ export const sections = {
         "the workload's name",
         "What its id begins with: a renamed workload or a reader finds the data by it.",
       ),
-      access: key(
-        is.oneOf(Schema.Literals(["read-write", "read-only"])),
-        '"read-only"',
-        '`"read-write"`',
-        "A volume has one writer at a time.",
-      ),
+      access: key(is.choice("read-write", "read-only"), '"read-only"', '`"read-write"`', "A volume has one writer at a time."),
       owner: key(is.user, '"postgres"', "the instance's user", "Who owns its top folder."),
       mode: key(is.mode, '"750"', "left as it is", "The permissions of its top folder."),
       replicate_every: key(

@@ -1,5 +1,10 @@
-/** What Compose, Kubernetes and Nomad call our keys. */
+/** What an unknown key probably means: a misspelling, a key in the wrong table, or what Compose, Kubernetes and Nomad call ours. */
+import type { Path } from "../../config/positions.ts";
+import { isTable } from "../../config/toml/file.ts";
+import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";
+import { headerOf, sectionsByName, topKeys } from "./schema.ts";
+import { moveUp } from "./slipped-keys.ts";
 
 /** In lower case, without `_` and `-`. */
 const theirNames: Readonly<Record<string, string>> = {
@@ -48,3 +53,23 @@ export const meantKey = (name: string, known: readonly string[]): string | undef
 
 export const adviceFor = (name: string): string | undefined =>
   Object.hasOwn(advice, plain(name)) ? advice[plain(name)] : undefined;
+
+/** `table` is the path of the table that has the key. `meant` is the path of the key that it probably stands for. */
+export function explainUnknownKey(
+  name: string,
+  written: unknown,
+  known: readonly string[],
+  table: Path,
+): { readonly hint: string; readonly meant?: Path } {
+  const isAtTop = table.length === 0;
+  if (Object.hasOwn(topKeys, name) || (!isAtTop && name === "instances")) return { hint: moveUp, meant: [name] };
+  const hint = isAtTop ? adviceFor(name) : undefined;
+  if (hint !== undefined) return { hint };
+  const near = meantKey(name, known);
+  if (near !== undefined)
+    return { hint: unknownKeyHint(sectionsByName.has(near) ? headerOf(near) : near, known), meant: [...table, near] };
+  if (isTable(written) && Object.keys(written).some((inner) => Object.hasOwn(topKeys, inner)))
+    return { hint: "move its keys to the top of the file, above the first [section]" };
+  const homes = [...sectionsByName].filter(([, { keys }]) => Object.hasOwn(keys, name)).map(([home]) => headerOf(home));
+  return { hint: isAtTop && homes.length > 0 ? `it belongs in ${homes.join(" or ")}` : unknownKeyHint(undefined, known) };
+}

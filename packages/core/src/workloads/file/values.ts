@@ -1,19 +1,18 @@
 /** The kinds of value in a workload file: how each is decoded, and its rule in words. */
 import * as Schema from "effect/Schema";
 import * as SchemaGetter from "effect/SchemaGetter";
-import { GroupName, Labels } from "../../kernel/labels.ts";
+import { GroupName } from "../../kernel/labels.ts";
 import { durationText } from "../../config/backup-settings.ts";
+import type { Value as PlainValue } from "../../config/toml/keys.ts";
 import { between, listOf, matching, text } from "../../kernel/fields.ts";
 import { parseBytes, parseCpuMillis, sizeNote, sizeRemedy } from "../../kernel/text/parse-amount.ts";
 import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
 import { splitZone } from "../spec/cron.ts";
 import { Name, User } from "../spec/spec.ts";
 
-export interface Value<A> {
-  readonly schema: Schema.Codec<A, unknown>;
-  readonly rule: string;
-  /** For a value that is refused: a better hint than the key's example. */
-  readonly remedy?: (written: unknown) => string | undefined;
+export { choice, labels, truth, whole } from "../../config/toml/keys.ts";
+
+export interface Value<A> extends PlainValue<A> {
   /** For a value that is taken: why it may surprise. It completes `KEY = VALUE …`. */
   readonly note?: (written: unknown) => string | undefined;
   /** It may refer to the instance, as by `${ports:…}`. */
@@ -28,16 +27,13 @@ const converted = <A, B>(from: Schema.Codec<A, unknown>, to: Schema.Codec<B>, co
 
 export const oneOf = <const L extends readonly string[]>(schema: Schema.Literals<L>): Value<L[number]> =>
   value(schema, `one of ${schema.literals.join(", ")}`);
-export const whole = (min: number, max: number) => value(between(min, max), `a whole number from ${min} to ${max}`);
 export const textOf = (charsMax: number) => value(text(charsMax), `text of at most ${charsMax} characters`);
 export const names = (item: Schema.Codec<string>, max: number) => value(listOf(item, max), `a list of at most ${max} names`);
 
-export const truth = value(Schema.Boolean, "true or false");
 export const name = value(Name, "1 to 40 lower-case letters, digits and inner hyphens, a letter first");
 export const isName = Schema.is(Name);
 export const user = value(User, "a text: USER or USER:GROUP, by name or number");
 export const group = value(GroupName, "1 to 63 letters, digits and inner . _ -");
-export const labels = value(Labels, "a table of at most 64 texts, with lower-case keys");
 export const location = value(matching(/^\P{Cc}{1,1024}$/u, "one line"), "one line of text");
 
 /** "./data/" is "data". */

@@ -1,4 +1,5 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
+import type { Fault } from "../../config/toml/file.ts";
 import { parseSecretReference } from "../../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, checksOf } from "./checks.ts";
@@ -8,12 +9,8 @@ import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 import { volumeFaults } from "./volume-rules.ts";
 
-export interface SpecFault {
-  /** The field of the stored spec. */
-  readonly path: readonly (string | number)[];
-  readonly message: string;
-  readonly hint: string;
-}
+/** Its `path` is of a field of the stored spec. */
+export type SpecFault = Fault;
 type Faults = Iterable<SpecFault>;
 
 /** A node that loses its lease has 10 s to end its singletons. */
