@@ -1,6 +1,6 @@
 /** What keys of the cluster file's cloud sections say about each other. */
 import { cloudNames, environmentKeys } from "./cloud-settings.ts";
-import type { Path } from "./positions.ts";
+import type { Path } from "./toml/positions.ts";
 
 export interface RuleFault {
   readonly path: Path;

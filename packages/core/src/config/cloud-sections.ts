@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { providers } from "../kernel/grammar.ts";
 import { parseDurationMs } from "../kernel/text/parse-duration.ts";
-import { checked, choice, defaulted, optional, optionalText, struct, text, truth, whole } from "./key-doc.ts";
+import { checked, choice, defaulted, optional, optionalText, struct, text, truth, whole } from "./cluster-values.ts";
 import { key } from "./toml/keys.ts";
 
 const agentPort = " Agents must reach `node_port` + 1000 on the members.";

@@ -15,7 +15,7 @@ import { hostsFaults } from "./hosts-rules.ts";
 import { hostOf, storedHosts, type HostsSettings } from "./hosts-settings.ts";
 import type { MemberRoles } from "./member-roles.ts";
 import { backupOf, timingOf } from "./member-settings.ts";
-import { keyLimits } from "./positions.ts";
+import { keyLimits } from "./toml/positions.ts";
 import { timingFault, type RaftTiming } from "./raft-timing.ts";
 import type { ReferenceSources } from "./references.ts";
 import { locateFaults, parseTomlFile, type ConfigError, type SyntaxHints, type Table } from "./toml/file.ts";

@@ -8,8 +8,8 @@ import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 import { backupDefaults, backupRanges, durationText, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
 import { aws, azure, cloud, gcp, hetzner } from "./cloud-sections.ts";
 import { hosts } from "./hosts-section.ts";
-import * as is from "./key-doc.ts";
-import { keyAnnotation, orDefault, section, sectionAnnotation, struct, type KeyDoc } from "./key-doc.ts";
+import * as is from "./cluster-values.ts";
+import { keyAnnotation, orDefault, section, sectionAnnotation, struct, type KeyDoc } from "./cluster-values.ts";
 import { beatsPerElectionMin, keepDefault, keepRange, raftDefaults, raftRanges } from "./raft-timing.ts";
 import { key } from "./toml/keys.ts";
 

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { addressText, parseAddress } from "../kernel/address.ts";
 import { address as addressGrammar } from "../kernel/grammar.ts";
-import { checked, optional, optionalText, struct } from "./key-doc.ts";
+import { checked, optional, optionalText, struct } from "./cluster-values.ts";
 import { key } from "./toml/keys.ts";
 
 /** "host:port" of a name or an IP address that may lack its port and, then, its brackets. Null for what is neither. */

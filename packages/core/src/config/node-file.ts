@@ -5,7 +5,7 @@ import { faultsOf } from "../kernel/define.ts";
 import { Address, between, ClusterId, ClusterName, matching, MemberId, NodeName } from "../kernel/fields.ts";
 import { parseJson } from "../kernel/json.ts";
 import { backupDefaults, backupRanges, remoteCaGrammar, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
-import { orDefault } from "./key-doc.ts";
+import { orDefault } from "./cluster-values.ts";
 import { keepDefault, keepRange, raftDefaults, raftRanges, timingFault } from "./raft-timing.ts";
 
 const PeerAddress = Schema.Struct({ name: NodeName, member: MemberId, address: Address });

@@ -1,7 +1,7 @@
 /** Renders docs/reference/cluster-toml.md from the Schema, so that the page cannot say what the parser does not do. */
 import { changeOf } from "./changes.ts";
 import { headerOf, sections, type SectionDoc } from "./cluster-schema.ts";
-import type { KeyDoc } from "./key-doc.ts";
+import type { KeyDoc } from "./cluster-values.ts";
 import { renderTable } from "./toml/reference.ts";
 
 const head = `# cluster.toml

@@ -3,7 +3,7 @@ import { isCloud, type Provider } from "../kernel/grammar.ts";
 import { cloudNames } from "./cloud-settings.ts";
 import { headerOf, sections, type SectionDoc } from "./cluster-schema.ts";
 import { cloudKeysOfHosts } from "./hosts-rules.ts";
-import type { KeyDoc } from "./key-doc.ts";
+import type { KeyDoc } from "./cluster-values.ts";
 
 /** Values of one provider, where those of the Schema's examples are another's. As TOML. */
 const values: Readonly<Record<Provider, Readonly<Record<string, string>>>> = {

@@ -2,7 +2,7 @@
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
-import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml-text";
+import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml/text";
 import { stringify } from "smol-toml";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { exit, Failure } from "../terminal/failure.ts";

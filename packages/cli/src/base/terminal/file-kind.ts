@@ -1,5 +1,5 @@
 /** Four commands take files. One that is given another's says whose it is, instead of listing every key as a fault. */
-import { parseTomlText } from "@aether/core/internal/config/toml-text";
+import { parseTomlText } from "@aether/core/internal/config/toml/text";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { usage } from "./failure.ts";
 import { printable } from "./printable.ts";

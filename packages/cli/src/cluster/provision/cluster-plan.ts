@@ -15,7 +15,7 @@ import {
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { withMemberRoles } from "@aether/core/internal/config/member-roles";
-import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeToml } from "@aether/core/internal/config/toml/text";
 import type { ReferenceSources, SecretReference } from "@aether/core/internal/config/references";
 import type { KnownRemote } from "../../base/repository/place.ts";
 import { provider, providerFor } from "../../base/provider/provider-call.ts";

@@ -2,7 +2,7 @@ import type { DeployPlan } from "@aether/core/internal/delivery/application/shap
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
-import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
 import { clientOf, once } from "../../base/context/client.ts";

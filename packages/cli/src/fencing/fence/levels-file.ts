@@ -1,10 +1,10 @@
 /** Reads a file of fence levels (docs/guides/fencing/fencing.md). All faults are told at once, and none repeats a value: it may be a password. */
 import { dirname } from "node:path";
 import * as Schema from "effect/Schema";
-import type { Path, Position } from "@aether/core/internal/config/positions";
+import type { Path, Position } from "@aether/core/internal/config/toml/positions";
 import { parseTomlFile, type Table } from "@aether/core/internal/config/toml/file";
 import { TableReader } from "@aether/core/internal/config/toml/reader";
-import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/internal/fencing/levels/levels";
 import { faultsOf } from "@aether/core/internal/kernel/define";
 import { nearest } from "@aether/core/internal/kernel/nearest";

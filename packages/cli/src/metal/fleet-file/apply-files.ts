@@ -1,6 +1,6 @@
 /** `aether apply FILE…`: finds out what kind each file is, and hands it to the command of that kind. */
 import { stat } from "node:fs/promises";
-import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { deployCommands } from "../../delivery/deploy/commands.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";

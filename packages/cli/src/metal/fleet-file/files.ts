@@ -1,7 +1,7 @@
 /** From the paths of `aether apply FILE` to parsed files. */
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";

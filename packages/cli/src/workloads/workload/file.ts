@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
 import type { ConfigError } from "@aether/core/internal/config/cluster-file";
-import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { Surroundings } from "@aether/core/internal/workloads/file/reader";

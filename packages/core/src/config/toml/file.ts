@@ -1,6 +1,6 @@
 /** What all kinds of TOML file share: a text becomes a tree, and a fault at a path of the tree becomes an error at a line. */
-import { KeyTooLarge, scanPositions, type Path, type Position, type Positions } from "../positions.ts";
-import { parseTomlText } from "../toml-text.ts";
+import { KeyTooLarge, scanPositions, type Path, type Position, type Positions } from "./positions.ts";
+import { parseTomlText } from "./text.ts";
 
 export type Table = Record<string, unknown>;
 

@@ -1,5 +1,5 @@
 /** One entry of `[[jobs]]`: a workload file of a job, with `schedule` or `before`. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { jobFaults, type DeclaredJob } from "../release/job.ts";
 import type { ParsedWorkload } from "../../workloads/file/parse.ts";
 import type { WorkloadReader } from "../../workloads/file/reader.ts";

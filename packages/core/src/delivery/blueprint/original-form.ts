@@ -1,5 +1,5 @@
 /** The blueprint of the first Aether: `id`, `[[slices]]` and times in fixed units. It is translated to today's form, key by key. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { isTable } from "../../config/toml/file.ts";
 import type { SpecFault } from "../../workloads/spec/rules.ts";
 

@@ -1,6 +1,6 @@
 /** `[scaling]` and `[services.scaling]`. */
 import type * as Schema from "effect/Schema";
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { totalMax } from "../release/release.ts";
 import { policyDefaults, ScalingPolicy } from "../scaling/policy.ts";
 import type { Source } from "../../workloads/file/parse.ts";

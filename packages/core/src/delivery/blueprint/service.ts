@@ -1,5 +1,5 @@
 /** One entry of `[[services]]`: a workload file, and the keys that a blueprint adds. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { inPlaceReason, type Content, type DeclaredService, type Settings } from "../release/release.ts";
 import type { Strategy } from "../release/rollout.ts";

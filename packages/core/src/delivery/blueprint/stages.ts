@@ -1,5 +1,5 @@
 /** `[stages.NAME]` holds what differs in one stage. It is laid over the rest of the blueprint before anything is read. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { isTable } from "../../config/toml/file.ts";
 import type { SpecFault } from "../../workloads/spec/rules.ts";

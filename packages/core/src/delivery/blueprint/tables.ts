@@ -1,5 +1,5 @@
 /** Reads the tables that only a blueprint has. Faults collect in the reader. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";

@@ -1,5 +1,5 @@
 /** JSON (RFC 8259) with the place of each key. JSON.parse tells no places, and takes the last of two equal keys without a word. */
-import { keyLimits, type Path, type Position, type Positions } from "../../config/positions.ts";
+import { keyLimits, type Path, type Position, type Positions } from "../../config/toml/positions.ts";
 
 type JsonFault = Position & { readonly message: string };
 

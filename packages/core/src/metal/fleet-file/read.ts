@@ -1,6 +1,6 @@
 /** Reads fleet files. Every fault is reported, each with its file and line. */
 import * as Schema from "effect/Schema";
-import type { Path, Position, Positions } from "../../config/positions.ts";
+import type { Path, Position, Positions } from "../../config/toml/positions.ts";
 import { isTable, parseTomlFile, type Table } from "../../config/toml/file.ts";
 import { exampleHint, TableReader, unknownKeyHint } from "../../config/toml/reader.ts";
 import { fileKeyOf, type Fault, type Key, type Value } from "../objects/keys.ts";

@@ -1,5 +1,5 @@
 /** Reads a workload file (docs/reference/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
 import { splitZone } from "../spec/cron.ts";
 import { resolves } from "../spec/references.ts";

@@ -1,7 +1,7 @@
 /** Decodes a parsed workload file, or the tables of a blueprint: fills in `${env:…}`, checks each value, and includes the files it names. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import type { ReferenceSources } from "../../config/references.ts";
 import { isTable, type Table } from "../../config/toml/file.ts";
 import { exampleHint, TableReader } from "../../config/toml/reader.ts";

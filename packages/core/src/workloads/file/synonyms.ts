@@ -1,5 +1,5 @@
 /** What an unknown key probably means: a misspelling, a key in the wrong table, or what Compose, Kubernetes and Nomad call ours. */
-import type { Path } from "../../config/positions.ts";
+import type { Path } from "../../config/toml/positions.ts";
 import { isTable } from "../../config/toml/file.ts";
 import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";

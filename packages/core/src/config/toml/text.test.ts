@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { decodeToml, parseTomlText } from "./toml-text.ts";
+import { decodeToml, parseTomlText } from "./text.ts";
 
 const read = (text: string): unknown => {
   const parsed = parseTomlText(text);

@@ -3,7 +3,7 @@
  * not TOML, the fault is named by its cause and not by what the parser expected. No message repeats a value: it may be a secret.
  */
 import { parse, TomlError } from "smol-toml";
-import { decodeText, plainLines, type DecodedText } from "../kernel/text/decode-text.ts";
+import { decodeText, plainLines, type DecodedText } from "../../kernel/text/decode-text.ts";
 import type { Position } from "./positions.ts";
 
 /** `text` is what was parsed: the places in it are those in the file. */
