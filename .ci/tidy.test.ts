@@ -95,6 +95,7 @@ describe("source files", () => {
         /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
         /^packages\/core\/src\/[a-z/-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
+        file === "packages/cli/src/client.ts" ||
         file === "packages/cli/src/delivery/deploy/testing/main.ts" ||
         file === "packages/cli/src/metal/lab/testing/main.ts" ||
         file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
