@@ -4,7 +4,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { decodeAccess, parseAccess } from "./base/context/access-file.ts";
 import type { AetherError, Connect, ConnectOptions, IsAetherError, Pages } from "./base/context/client-types.ts";
-import { clientOf, withQuery } from "./base/context/client.ts";
+import { clientOf, withQuery } from "./base/context/api.ts";
 import { chooseContext, readContexts } from "./base/context/contexts.ts";
 import { checkDates, readCredentials } from "./base/context/credentials.ts";
 import { openHttpsApi, type Credentials } from "./base/context/https-api.ts";

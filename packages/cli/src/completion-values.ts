@@ -1,9 +1,8 @@
 /** `aether __complete KIND [TYPED]`: the names that exist, one a line. Whatever goes wrong, it prints less and never fails: it runs on a TAB. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { eventCatalog } from "@aether/core/internal/catalog";
-import { clientOf } from "./base/context/client.ts";
 import { shortCommit } from "./base/repository/commit-text.ts";
-import type { Api } from "./base/context/api.ts";
+import { clientOf, type Api } from "./base/context/api.ts";
 import { connect } from "./base/context/connection.ts";
 import { readContexts } from "./base/context/contexts.ts";
 import { allItems, listItems, type ListRoute } from "./base/context/list-items.ts";

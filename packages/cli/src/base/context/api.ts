@@ -1,25 +1,14 @@
-/** The cluster's HTTP API as the commands use it. The shapes are core's; only their types come along. */
-import type * as backups from "@aether/core/internal/cluster/backup-job/shapes";
-import type * as instances from "@aether/core/internal/cluster/cloud-instance-condition/routes";
-import type * as operators from "@aether/core/internal/identity/operator/routes";
-import type * as member from "@aether/core/internal/api/member-routes";
-import type * as cluster from "@aether/core/internal/cluster/cluster/routes";
-import type * as roster from "@aether/core/internal/maintenance/nodes/routes";
-import type * as settings from "@aether/core/internal/cluster/setting/routes";
-import type * as log from "@aether/core/internal/api/log-routes";
+/** The cluster's HTTP API, and the typed calls over it that the commands use and `@aether/cli/client` offers. */
+import { randomUUID } from "node:crypto";
+import { clientRoutes } from "@aether/core/internal/api/client-routes";
+import { fillPath } from "@aether/core/internal/kernel/route";
 import type * as shapes from "@aether/core/internal/kernel/route-shapes";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
-import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { LinesCall } from "@aether/node/internal/cluster/client/feed-reader";
+import type { Answer, Calls, RequestOptions } from "./client-types.ts";
 
-export interface CallOptions {
+export interface CallOptions extends RequestOptions {
   readonly body?: unknown;
-  /** If-Match. */
-  readonly ifVersion?: number;
-  /** Idempotency-Key: the same key gets the first answer again. */
-  readonly idempotencyKey?: string;
-  /** Default 10 s. */
-  readonly timeoutMs?: number;
 }
 
 export interface LinesOptions extends Omit<LinesCall, "onLine"> {
@@ -40,32 +29,63 @@ export interface Api {
   close(): void;
 }
 
-export type MemberAnswer = (typeof member.MemberAnswer)["Type"];
-export type ClusterAnswer = (typeof cluster.ClusterAnswer)["Type"];
-export type NodeAnswer = NodesAnswer["nodes"][number];
-export type NodesAnswer = (typeof roster.NodesAnswer)["Type"];
-export type SettingAnswer = (typeof settings.SettingAnswer)["Type"];
-export type SettingsAnswer = (typeof settings.SettingsAnswer)["Type"];
-export type InstancesAnswer = (typeof instances.InstancesAnswer)["Type"];
-export type InstanceAnswer = (typeof instances.InstanceAnswer)["Type"];
-export type OperatorAnswer = (typeof operators.OperatorAnswer)["Type"];
-export type OperatorsAnswer = (typeof operators.OperatorsAnswer)["Type"];
-export type CertificateAnswer = (typeof operators.CertificateAnswer)["Type"];
-export type Written = (typeof shapes.Written)["Type"];
-export type SettingWritten = (typeof settings.SettingWritten)["Type"];
-export type AuditAnswer = (typeof log.AuditAnswer)["Type"];
+type Query = Readonly<Record<string, string | number | undefined>>;
+type Method = Parameters<Api["call"]>[0];
 
-export type BackupsAnswer = (typeof backups.BackupsAnswer)["Type"];
+export function withQuery(path: string, query: Query): string {
+  const given = Object.entries(query).flatMap(([key, value]): [string, string][] =>
+    value === undefined ? [] : [[key, String(value)]],
+  );
+  return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
+}
+
+/** With a new idempotency key: one request, however often the connection breaks and whichever member is asked again. */
+export const once = <const O extends object = object>(options?: O) => ({ ...(options as O), idempotencyKey: randomUUID() });
+
+function bindCall(api: Pick<Api, "call">, line: string) {
+  const [method, template] = line.split(" ") as [Method, string];
+  return (...request: unknown[]) => {
+    const path = fillPath(template, () => encodeURIComponent(String(request.shift())));
+    const { query = {}, ...options } = (request[0] ?? {}) as CallOptions & { readonly query?: Query };
+    return api.call(method, withQuery(path, query), options);
+  };
+}
+
+/** An answer has the type that this release gives it, and is not checked: members of older releases leave newer fields out. */
+export function clientOf(api: Pick<Api, "call">): Calls {
+  const groups = Object.entries(clientRoutes).map(([group, lines]) => {
+    const calls = Object.entries<string>(lines).filter(([, line]) => !line.startsWith("STREAM"));
+    return [group, Object.fromEntries(calls.map(([key, line]) => [key, bindCall(api, line)]))];
+  });
+  return Object.fromEntries(groups) as Calls;
+}
+
+export type MemberAnswer = Answer<"health", "member">;
+export type ClusterAnswer = Answer<"cluster", "get">;
+export type NodeAnswer = NodesAnswer["nodes"][number];
+export type NodesAnswer = Answer<"nodes", "list">;
+export type SettingAnswer = Answer<"settings", "get">;
+export type SettingsAnswer = Answer<"settings", "list">;
+export type InstancesAnswer = Answer<"instances", "list">;
+export type InstanceAnswer = InstancesAnswer["instances"][number];
+export type OperatorAnswer = OperatorsAnswer["operators"][number];
+export type OperatorsAnswer = Answer<"operators", "list">;
+export type CertificateAnswer = Answer<"operators", "add">;
+export type Written = (typeof shapes.Written)["Type"];
+export type SettingWritten = Answer<"settings", "put">;
+export type AuditAnswer = Answer<"log", "audit">;
+
+export type BackupsAnswer = Answer<"backups", "list">;
 /** One commit, with its manifest as this version writes them. */
-export type BackupAnswer = Omit<(typeof backups.BackupAnswer)["Type"], "manifest"> & { readonly manifest: Manifest };
-export type BackupTaken = (typeof backups.BackupTaken)["Type"];
-export type BackupPlan = (typeof backups.BackupPlan)["Type"];
-export type RestorePlan = (typeof backups.RestorePlan)["Type"];
-export type RestoreAnswer = (typeof backups.RestoreAnswer)["Type"];
-export type VerifyAnswer = (typeof backups.VerifyAnswer)["Type"];
-export type PushAnswer = (typeof backups.PushAnswer)["Type"];
-export type RestorationAnswer = (typeof backups.RestorationAnswer)["Type"];
+export type BackupAnswer = Omit<Answer<"backups", "show">, "manifest"> & { readonly manifest: Manifest };
+export type BackupTaken = Answer<"backups", "trigger">;
+export type BackupPlan = Answer<"backups", "diff">;
+export type RestorePlan = Answer<"backups", "plan">;
+export type RestoreAnswer = Answer<"backups", "restore">;
+export type VerifyAnswer = Answer<"backups", "verify">;
+export type PushAnswer = Answer<"backups", "push">;
+export type RestorationAnswer = Answer<"backups", "restoration">;
 
 /** Entries with their events as events: type, v, id, and the fields of the type. */
-export type EntryAnswer = Omit<(typeof log.EntryAnswer)["Type"], "events"> & { readonly events: readonly DomainEvent[] };
-export type HistoryAnswer = Omit<(typeof log.HistoryAnswer)["Type"], "entries"> & { readonly entries: readonly EntryAnswer[] };
+export type EntryAnswer = HistoryAnswer["entries"][number];
+export type HistoryAnswer = Answer<"log", "history">;

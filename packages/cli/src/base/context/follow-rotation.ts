@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { caPin, casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
-import { clientOf } from "./client.ts";
+import { clientOf } from "./api.ts";
 import type { Context } from "./contexts.ts";
 import { openHttpsApi, type Credentials } from "./https-api.ts";
 

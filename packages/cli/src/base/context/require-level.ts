@@ -1,6 +1,5 @@
-import { clientOf } from "./client.ts";
 import { exit, Failure } from "../terminal/failure.ts";
-import type { Api } from "./api.ts";
+import { clientOf, type Api } from "./api.ts";
 
 /** For fields of a request that an older member would ignore without a word. `level` is 6 or more. `used`: as people write them. */
 export async function requireLevel(api: Api, level: number, ...used: readonly string[]): Promise<void> {

@@ -1,5 +1,4 @@
-import { clientOf } from "../context/client.ts";
-import type { Api, EntryAnswer } from "../context/api.ts";
+import { clientOf, type Api, type EntryAnswer } from "../context/api.ts";
 
 const pageEntries = 1_000;
 

@@ -1,7 +1,6 @@
 /** The budget for disruptions of members, for commands that show it or stop a member themselves. */
 import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
-import { clientOf } from "../context/client.ts";
-import type { Api } from "../context/api.ts";
+import { clientOf, type Api } from "../context/api.ts";
 import { orNull } from "../placement/read.ts";
 import { Failure } from "../terminal/failure.ts";
 

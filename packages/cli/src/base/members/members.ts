@@ -5,10 +5,9 @@
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import type { AgentSummary } from "@aether/core/internal/maintenance/nodes/summary";
 import type { MemberRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { clientOf } from "../context/client.ts";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
-import type { Api, InstanceAnswer, MemberAnswer, NodeAnswer } from "../context/api.ts";
+import { clientOf, type Api, type InstanceAnswer, type MemberAnswer, type NodeAnswer } from "../context/api.ts";
 import { clusterFolder } from "../home/home.ts";
 import { NoAccess } from "../context/https-api.ts";
 import { Failure } from "../terminal/failure.ts";

@@ -4,9 +4,8 @@
  */
 import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
 import { entriesBehindMax } from "@aether/node/internal/cluster/upgrade/spare";
-import { clientOf } from "../context/client.ts";
 import { viewCluster, type MemberView } from "./members.ts";
-import type { MemberAnswer } from "../context/api.ts";
+import { clientOf, type MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { waitFor, type Probed } from "../terminal/wait.ts";

@@ -1,6 +1,5 @@
 /** One node's row: reading it, asking for a change of its duty, and following that to its end. */
-import { clientOf, once } from "../context/client.ts";
-import type { Api, NodeAnswer, Written } from "../context/api.ts";
+import { clientOf, once, type Api, type NodeAnswer, type Written } from "../context/api.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { waitFor, type Probed } from "../terminal/wait.ts";
 

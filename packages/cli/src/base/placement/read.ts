@@ -2,8 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Amounts } from "@aether/core/internal/workloads/bid/protocol";
 import type { InstanceShown, WorkloadShown, WorkloadSummary } from "@aether/core/internal/workloads/scheduler/shapes";
-import { clientOf } from "../context/client.ts";
-import type { Api } from "../context/api.ts";
+import { clientOf, type Api } from "../context/api.ts";
 import type { ListRoute } from "../context/list-items.ts";
 import { Failure } from "../terminal/failure.ts";
 

@@ -1,8 +1,7 @@
 /** What instances use, read and in words. */
 import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { clientOf } from "../context/client.ts";
-import type { Api } from "../context/api.ts";
+import { clientOf, type Api } from "../context/api.ts";
 import type { Column } from "../terminal/table.ts";
 
 export async function readUsage(

@@ -3,9 +3,7 @@ import type { CommandSpec, Flag, Invocation } from "./command.ts";
 
 export const stale: Flag = { name: "stale", kind: "switch", about: "read what one member has, without a quorum" };
 
-/** For a query string. */
 export const readQuery = (call: Invocation) => ({ consistency: call.switched("stale") ? "stale" : "linearizable" }) as const;
-export const consistencyOf = (call: Invocation): string => `consistency=${readQuery(call).consistency}`;
 
 /** A member's hint that names the parameter, as one that can be typed. */
 export function typableHint(hint: string, command: CommandSpec | undefined): string {

@@ -2,8 +2,7 @@
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { NodeAnswer } from "../../base/context/api.ts";
+import { clientOf, once, type NodeAnswer } from "../../base/context/api.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { profileOf } from "../../base/nodes/profile.ts";

@@ -1,6 +1,6 @@
 import { parseToken, tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { secretHash } from "@aether/node/internal/agent/link/keys";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";

@@ -1,7 +1,7 @@
 /** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";

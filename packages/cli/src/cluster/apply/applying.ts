@@ -1,8 +1,7 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
-import { clientOf } from "../../base/context/client.ts";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../../base/members/members.ts";
-import type { Api, MemberAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

@@ -1,7 +1,7 @@
 /** The token of the backups' remote goes to each member by itself: it is in no log. */
 import { value as reveal, type Redacted } from "effect/Redacted";
 import type { Difference } from "@aether/core/internal/config/changes";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

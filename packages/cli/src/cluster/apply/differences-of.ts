@@ -3,10 +3,9 @@
  * answers.
  */
 import { compareConfigurations, type Difference } from "@aether/core/internal/config/changes";
-import { clientOf } from "../../base/context/client.ts";
 import { planFor, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../../base/home/journal.ts";
-import type { ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf, type ClusterAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";

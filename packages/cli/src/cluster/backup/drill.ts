@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";

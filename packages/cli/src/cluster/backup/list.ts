@@ -1,5 +1,4 @@
-import { clientOf } from "../../base/context/client.ts";
-import type { BackupsAnswer } from "../../base/context/api.ts";
+import { clientOf, type BackupsAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";

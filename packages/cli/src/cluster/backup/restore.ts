@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
-import { clientOf } from "../../base/context/client.ts";
-import type { RestorePlan, RestoreAnswer } from "../../base/context/api.ts";
+import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -1,6 +1,5 @@
 import { RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
-import { clientOf } from "../../base/context/client.ts";
-import type { BackupTaken } from "../../base/context/api.ts";
+import { clientOf, type BackupTaken } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Run } from "../../base/terminal/command.ts";

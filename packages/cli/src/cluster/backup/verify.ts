@@ -1,5 +1,4 @@
-import { clientOf } from "../../base/context/client.ts";
-import type { VerifyAnswer } from "../../base/context/api.ts";
+import { clientOf, type VerifyAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Run } from "../../base/terminal/command.ts";

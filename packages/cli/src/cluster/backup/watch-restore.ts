@@ -1,7 +1,6 @@
 /** Progress of a restore that the cluster was asked for in another request: its row says how far it is, the feed which row. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";

@@ -4,7 +4,7 @@ import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { dialOf, type JournalNode } from "../../base/home/journal.ts";
 import { absentAgents, untilNone, type AgentWork } from "../provision/agents.ts";

@@ -1,8 +1,7 @@
 /** Step 12: ready means that it was seen to work, on every member. */
 import { MarkClusterReady } from "@aether/core/internal/cluster/cluster/commands";
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
-import { clientOf } from "../../base/context/client.ts";
-import type { MemberAnswer } from "../../base/context/api.ts";
+import { clientOf, type MemberAnswer } from "../../base/context/api.ts";
 import { compareDigests } from "../../base/members/members.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -4,8 +4,7 @@ import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoi
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
-import { clientOf } from "../../base/context/client.ts";
-import type { InstanceAnswer } from "../../base/context/api.ts";
+import { clientOf, type InstanceAnswer } from "../../base/context/api.ts";
 import { writeJournal } from "../../base/home/journal.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { absentAgents, readAgents, submitCommand, untilNone, type AgentProvisioner } from "../provision/agents.ts";

@@ -1,7 +1,6 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
-import { clientOf } from "../../base/context/client.ts";
 import type { Scaling } from "../provision/scaling.ts";
-import type { Api, InstanceAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type InstanceAnswer } from "../../base/context/api.ts";
 import { findNode } from "../../base/members/row.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { waitFor } from "../../base/terminal/wait.ts";

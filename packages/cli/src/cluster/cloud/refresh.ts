@@ -2,12 +2,11 @@
 import { labelKeys } from "@aether/cloud/internal/contract/labels";
 import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
-import { clientOf } from "../../base/context/client.ts";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { caFile } from "../../base/pki/pki.ts";
 import { ownLabels, provider, providerFor } from "../../base/provider/provider-call.ts";
-import type { InstanceAnswer } from "../../base/context/api.ts";
+import { clientOf, type InstanceAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";

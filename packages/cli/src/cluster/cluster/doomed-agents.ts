@@ -1,7 +1,7 @@
 /** What `aether cluster destroy` learns of the agents, if a member still answers. */
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import type { Journal } from "../../base/home/journal.ts";

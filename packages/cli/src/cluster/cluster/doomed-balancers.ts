@@ -1,5 +1,5 @@
 /** The entrances' load balancers, which `aether cluster destroy` empties. Only the cluster's log names them. */
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";

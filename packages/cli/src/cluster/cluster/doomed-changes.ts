@@ -1,5 +1,5 @@
 /** What `aether cluster destroy` would lose although backups stay: the changes since the newest of those. */
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { counted } from "../../base/terminal/counted.ts";

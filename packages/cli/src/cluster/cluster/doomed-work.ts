@@ -1,5 +1,5 @@
 /** The workloads and volumes that `aether cluster destroy` names in its question, if a member still answers. */
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { Failure } from "../../base/terminal/failure.ts";

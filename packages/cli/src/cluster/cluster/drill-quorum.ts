@@ -1,6 +1,6 @@
 /** `aether cluster drill quorum`. */
 import type { QuorumDrill } from "@aether/core/internal/fencing/fence/drill";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -1,8 +1,7 @@
 /** Certificates that end within a month, for `aether cluster status`. Those that renew do so long before, so each of these needs somebody. */
 import { dayMs, loginIdOf } from "@aether/core/internal/kernel/person";
 import { readFile } from "node:fs/promises";
-import { clientOf } from "../../base/context/client.ts";
-import type { OperatorsAnswer } from "../../base/context/api.ts";
+import { clientOf, type OperatorsAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { bootstrapPeople } from "../../base/context/renewal.ts";
 import { certificateOf, readPerson } from "../../base/pki/person.ts";

@@ -4,7 +4,7 @@ import type { ScaleAgentsAnswer } from "@aether/core/internal/cluster/agent/join
 import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { byNodeName } from "../../base/members/members.ts";
 import {
   readAgents,

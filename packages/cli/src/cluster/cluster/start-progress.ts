@@ -1,5 +1,5 @@
 /** Whether members that are waited for get anywhere: a large data folder takes minutes to load, and a stuck member never ends. */
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { MemberView } from "../../base/members/members.ts";

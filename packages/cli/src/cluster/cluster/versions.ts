@@ -1,8 +1,7 @@
 /** Which versions the members run, and what an upgrade waits for: a part of `aether cluster status`. */
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { humanDuration } from "../../base/terminal/table.ts";

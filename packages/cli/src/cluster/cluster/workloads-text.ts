@@ -1,6 +1,5 @@
 /** The line of `aether cluster status` about workloads. */
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { paintState } from "../../base/placement/text.ts";
 import type { Paint } from "../../base/terminal/shell.ts";

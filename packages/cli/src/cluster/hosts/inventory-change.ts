@@ -1,7 +1,7 @@
 /** `aether cluster apply` with other `[[hosts]]`. A host is known by its peer address; all else of it may change. */
 import { changeInstallations, isAgentInstallation, nodeOf, readInstallations } from "@aether/cloud/internal/hosts/installations";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { dialOf, readJournal, type Journal } from "../../base/home/journal.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts, saveContext } from "../../base/context/contexts.ts";

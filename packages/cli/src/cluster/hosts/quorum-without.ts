@@ -1,6 +1,6 @@
 /** Whether a cluster can do without one node. A member that answers this computer may still be cut off from its peers. */
 import { votersNeeded } from "@aether/core/internal/cluster/disruption/spare";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -1,4 +1,4 @@
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { readNodes } from "../../base/nodes/roster.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -1,6 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { findRotation, retiredCas } from "../../identity/rotation/read.ts";
 import type { Run } from "../../base/terminal/command.ts";

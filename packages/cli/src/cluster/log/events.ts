@@ -1,5 +1,4 @@
-import { clientOf } from "../../base/context/client.ts";
-import type { Api, EntryAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type EntryAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";

@@ -1,8 +1,7 @@
 /** `aether node logs NODE` for an agent: any member asks it over its session. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { clientOf } from "../../base/context/client.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { peekNode } from "../../base/members/row.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -1,4 +1,4 @@
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import type { Run } from "../../base/terminal/command.ts";

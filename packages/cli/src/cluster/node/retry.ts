@@ -1,5 +1,5 @@
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";

@@ -1,7 +1,6 @@
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { membersBehind } from "../../base/members/behind.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";

@@ -1,13 +1,12 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
-import { clientOf } from "../../base/context/client.ts";
 import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
 import { contextFor } from "../provision/identity.ts";
 import { caFile } from "../../base/pki/pki.ts";
 import { localProvider, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
-import type { Api, NodeAnswer, Written } from "../../base/context/api.ts";
+import { clientOf, type Api, type NodeAnswer, type Written } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";

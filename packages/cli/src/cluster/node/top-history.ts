@@ -1,7 +1,7 @@
 /** `aether node top NODE --history`: a sparkline for each measure. */
 import { keptMeasureNames, keptMeasures, type KeptMeasure } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";

@@ -2,9 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Sample } from "@aether/core/internal/cluster/agent/routes";
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
-import { clientOf } from "../../base/context/client.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import type { Api, NodeAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

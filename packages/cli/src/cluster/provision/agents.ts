@@ -8,8 +8,7 @@ import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/
 import type { Command } from "@aether/core/internal/kernel/command";
 import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/holdings";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { ClusterAnswer, Written } from "../../base/context/api.ts";
+import { clientOf, once, type ClusterAnswer, type Written } from "../../base/context/api.ts";
 import { sideBySide } from "../../base/provider/side-by-side.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
 import { waitFor } from "../../base/terminal/wait.ts";

@@ -1,8 +1,7 @@
 /** Steps 8 to 11: the daemons find each other, vote, and the store gets its first rows. */
 import { InitialiseCluster } from "@aether/core/internal/cluster/cluster/commands";
-import { clientOf } from "../../base/context/client.ts";
 import { connectContext } from "../../base/context/connection.ts";
-import type { Api, MemberAnswer, Written } from "../../base/context/api.ts";
+import { clientOf, type Api, type MemberAnswer, type Written } from "../../base/context/api.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

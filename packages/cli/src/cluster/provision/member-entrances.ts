@@ -4,7 +4,7 @@ import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingr
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { obstacleAt } from "@aether/node/internal/agent/delivery/ingress/free-port";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { ignoreOvertaken, submitCommand, type AgentWork } from "./agents.ts";
 

@@ -3,7 +3,7 @@ import { open } from "node:fs/promises";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { fatalSignalsLogged } from "@aether/cloud/internal/local/fatal-signal";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { instanceSpec } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";

@@ -11,7 +11,7 @@ import { releaseInstance } from "@aether/cloud/internal/local/release";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { FinishedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type JournalNode } from "../../base/home/journal.ts";
 import { ownName } from "../../base/pki/person.ts";

@@ -3,8 +3,7 @@
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
 import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
-import { clientOf } from "../../base/context/client.ts";
-import type { MemberAnswer } from "../../base/context/api.ts";
+import { clientOf, type MemberAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { NoAccess } from "../../base/context/https-api.ts";

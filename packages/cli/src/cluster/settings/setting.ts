@@ -2,8 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { settingKey } from "@aether/core/internal/kernel/grammar";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api, CallOptions, SettingAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type CallOptions, type SettingAnswer } from "../../base/context/api.ts";
 import type { ListRoute } from "../../base/context/list-items.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";

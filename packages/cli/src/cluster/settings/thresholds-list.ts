@@ -1,9 +1,8 @@
 /** `aether alert threshold list`: the six settings, then those of groups and single nodes. */
 import { thresholdOf, thresholds } from "@aether/core/internal/cluster/setting/thresholds";
 import type { ThresholdList } from "@aether/core/internal/monitoring/threshold/routes";
-import { clientOf } from "../../base/context/client.ts";
 import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";
-import type { Api, SettingAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type SettingAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { listItems } from "../../base/context/list-items.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

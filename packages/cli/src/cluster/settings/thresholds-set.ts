@@ -1,9 +1,8 @@
 /** `aether alert threshold set|unset`. That warning stays below critical is the cluster's own rule. */
 import { thresholdOf, thresholds, type Threshold } from "@aether/core/internal/cluster/setting/thresholds";
-import { clientOf } from "../../base/context/client.ts";
 import { scopeOf } from "../../monitoring/alerts/scope.ts";
 import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";

@@ -1,5 +1,5 @@
 /** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { ClusterView } from "../../base/members/members.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation } from "../../base/terminal/command.ts";

@@ -2,9 +2,8 @@
 import { open } from "node:fs/promises";
 import { bundlePartBytesMax } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Trial } from "@aether/node/internal/cluster/upgrade/folder";
-import { clientOf } from "../../base/context/client.ts";
 import type { MemberView } from "../../base/members/members.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Archive, Bundle } from "./bundles.ts";
 

@@ -6,7 +6,7 @@ import { UpgradeStarted } from "@aether/core/internal/cluster/upgrade/events";
 import { type Release } from "@aether/core/internal/cluster/upgrade/release";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
 import { readUpgrade, releaseName, renderUpgrade, runningId, upgradeStatus } from "../cluster/versions.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";

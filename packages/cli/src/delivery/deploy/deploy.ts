@@ -5,7 +5,7 @@ import { declaredService } from "@aether/core/internal/delivery/blueprint/servic
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { requireLevel } from "../../base/context/require-level.ts";

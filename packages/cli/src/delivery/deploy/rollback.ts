@@ -1,6 +1,6 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { followToConclusion } from "./follow.ts";

@@ -1,7 +1,6 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { totalMax } from "@aether/core/internal/delivery/release/release";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -1,8 +1,7 @@
 import type { DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
 import type { Judgement } from "@aether/core/internal/delivery/deployment/judge";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -1,5 +1,5 @@
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { followToConclusion } from "./follow.ts";
 import { deploymentsNamed, ofOneApplication, withApplications } from "./targets.ts";

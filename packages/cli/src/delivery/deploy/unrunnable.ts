@@ -2,8 +2,7 @@
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
 import type { DeploymentShown, DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { readActiveAgents, readNodes } from "../../base/nodes/roster.ts";

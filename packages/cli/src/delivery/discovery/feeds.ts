@@ -5,8 +5,7 @@ import { addressText, parseAddress } from "@aether/core/internal/kernel/address"
 import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import type { FeedShown } from "@aether/core/internal/delivery/discovery/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { refuseMovedCredential } from "../../workloads/secret/moved-credential.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";

@@ -4,7 +4,7 @@ import { addressText } from "@aether/core/internal/kernel/address";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { ServiceShown, ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";

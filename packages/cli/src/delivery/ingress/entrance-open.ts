@@ -1,7 +1,6 @@
 import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireLevel } from "../../base/context/require-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

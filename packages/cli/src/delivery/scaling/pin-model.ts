@@ -7,7 +7,7 @@ import { loadForecaster } from "@aether/core/internal/delivery/scaling/forecast"
 import { modelBytesMax, operatorNames } from "@aether/core/internal/delivery/scaling/onnx/model";
 import { BadModel } from "@aether/core/internal/delivery/scaling/onnx/protobuf";
 import type { ScalingPolicy } from "@aether/core/internal/delivery/scaling/policy";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { resolveArtifact, uploadArtifact } from "../../workloads/artifact/artifacts.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { usage, type Failure } from "../../base/terminal/failure.ts";

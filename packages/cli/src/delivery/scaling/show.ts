@@ -1,5 +1,5 @@
 import type { ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";

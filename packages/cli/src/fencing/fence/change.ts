@@ -1,6 +1,6 @@
 /** `aether fence cancel|lock|unlock`. */
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

@@ -1,7 +1,6 @@
 import { beatMs, lostMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { readNode } from "../../base/members/row.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

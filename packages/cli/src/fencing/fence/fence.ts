@@ -1,6 +1,5 @@
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { fenceStepText } from "../../base/history/fence-text.ts";
 import { readCarried } from "../../base/placement/read.ts";

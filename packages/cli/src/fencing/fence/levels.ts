@@ -1,8 +1,7 @@
 import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Level } from "@aether/core/internal/fencing/levels/levels";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";

@@ -1,8 +1,7 @@
 import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { imageUrl } from "@aether/core/internal/fencing/power/image-url";
 import type { PowerRequest } from "@aether/core/internal/fencing/power/routes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull, readCarried } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";

@@ -1,6 +1,6 @@
 /** `aether logout`. The context stays, so that `aether login` needs no arguments. */
 import { rm } from "node:fs/promises";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext, givenEndpoint } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { NoAccess } from "../../base/context/https-api.ts";

@@ -4,7 +4,7 @@ import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/log
 import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import type { Finding } from "@aether/core/internal/identity/login/routes";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { withFeature } from "../../base/context/with-feature.ts";

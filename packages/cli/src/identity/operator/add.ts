@@ -2,7 +2,7 @@ import { qualified } from "@aether/core/internal/kernel/tenancy";
 import { daysMax } from "@aether/core/internal/kernel/person";
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { importHint, writeAccess } from "../../base/context/access-file.ts";
 import { connect } from "../../base/context/connection.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";

@@ -1,8 +1,7 @@
 /** The cluster's record of people. Bootstrap signs before there is a log, so its certificates get there with the first change. */
 import type { LoginAnswer } from "@aether/core/internal/identity/login/routes";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
-import { clientOf } from "../../base/context/client.ts";
-import type { OperatorAnswer, OperatorsAnswer } from "../../base/context/api.ts";
+import { clientOf, type OperatorAnswer, type OperatorsAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { bootstrapPeople, recordCertificates } from "../../base/context/renewal.ts";
 import { readPerson, type Person } from "../../base/pki/person.ts";

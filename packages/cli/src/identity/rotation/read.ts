@@ -1,7 +1,6 @@
 /** The newest rotation, for commands that only show it or need its CAs. */
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 
 export const readRotation = async (api: Api, query = "", timeoutMs = 10_000): Promise<RotationShown | null> =>

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
 import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/internal/identity/rotation/transitions";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";

@@ -1,7 +1,6 @@
 /** Reads reboots, and follows one to its end. */
 import type { RebootAnswer, RebootSummary } from "@aether/core/internal/maintenance/reboot/routes";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";

@@ -3,7 +3,7 @@ import { stringify } from "smol-toml";
 import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
 import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
 import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";

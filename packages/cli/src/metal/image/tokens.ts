@@ -3,8 +3,7 @@ import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/end
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";

@@ -1,6 +1,5 @@
 /** Declares the lab's BMC for each of its machines that the cluster has discovered. Their nodes are fenced by it. */
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { systemsLink } from "./bmc.ts";
 import { bmcUser, type BmcAccess, type Box } from "./lab-file.ts";
 import { rowsOf } from "./rows.ts";

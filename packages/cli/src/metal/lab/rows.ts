@@ -1,8 +1,7 @@
 /** The lab's machines as the cluster knows them. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import type { Box } from "./lab-file.ts";

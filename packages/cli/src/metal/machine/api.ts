@@ -2,8 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import type { MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, type ListRoute } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -40,10 +39,3 @@ export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number
     const { items } = await allItems(api, machinesRoute, { timeoutMs, stale: true });
     return [...new Set(items.flatMap(({ name, node }) => [node ?? name, name]))];
   });
-
-/** The query of those parameters that have a value. */
-export function queryOf(parameters: Readonly<Record<string, string | number | undefined>>): string {
-  const query = new URLSearchParams();
-  for (const [key, value] of Object.entries(parameters)) if (value !== undefined) query.set(key, String(value));
-  return `?${query.toString()}`;
-}

@@ -1,7 +1,7 @@
 /** `aether fleet enrollment list` and `explain`. */
 import type { EnrollmentRule, FixedNode } from "@aether/core/internal/metal/objects/enrollment";
 import type { Explanation } from "@aether/core/internal/metal/machine/shapes";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";

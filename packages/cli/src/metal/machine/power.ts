@@ -1,5 +1,5 @@
 /** `aether machine power` and `bmc`: the operations of nodes, under the name that the machine's switches have. */
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { confirmOff } from "../../fencing/fence/confirm.ts";
 import { levelsOperation } from "../../fencing/fence/levels.ts";
 import { powerOperation } from "../../fencing/fence/power.ts";

@@ -1,8 +1,7 @@
 /** A machine's events as lines, each with the time since the one before. */
 import { eventCatalog } from "@aether/core/internal/catalog";
 import { describeEvent } from "@aether/core/internal/metal/machine/describe";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api, EntryAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type EntryAnswer } from "../../base/context/api.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { humanDuration } from "../../base/terminal/table.ts";

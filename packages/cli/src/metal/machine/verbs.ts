@@ -1,7 +1,6 @@
 /** The commands that change a machine's phase. */
 import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";

@@ -2,8 +2,7 @@
 import { alertsLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { AlertShown, EpisodeShown, SilenceShown } from "@aether/core/internal/monitoring/alert/shapes";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";

@@ -4,7 +4,7 @@ import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../../base/context/https-api.ts";
 import { staleNote } from "../../base/context/stale-reads.ts";

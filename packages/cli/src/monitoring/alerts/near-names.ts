@@ -1,7 +1,6 @@
 /** "Did you mean" for the names of rules and receivers. */
 import { ruleOf } from "@aether/core/internal/monitoring/alert/names";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
 

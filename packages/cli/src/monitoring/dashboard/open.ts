@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { dashboardOriginOf, linkMs, linkOf, ttlMsMax } from "@aether/core/internal/identity/dashboard-login/protocol";
 import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
 import { personRoles } from "@aether/core/internal/kernel/person";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { hasBrowser, openBrowser } from "../../identity/login/browser-flow.ts";

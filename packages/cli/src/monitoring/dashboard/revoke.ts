@@ -1,5 +1,5 @@
 /** `aether dashboard session revoke`. */
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";

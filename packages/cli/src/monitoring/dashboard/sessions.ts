@@ -1,7 +1,6 @@
 /** `aether dashboard session list`. */
 import type { SessionLine } from "@aether/core/internal/identity/dashboard-login/routes";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";

@@ -1,7 +1,6 @@
 /** `aether otlp …`. */
 import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { readCertificates } from "../../base/pki/device-trust.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

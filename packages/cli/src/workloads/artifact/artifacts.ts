@@ -1,10 +1,9 @@
 /** Artifacts as other commands need them: from a local file, or by name. */
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/internal/workloads/artifact/names";
 import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
@@ -47,8 +46,6 @@ export async function resolveArtifact({ api }: Pick<Connection, "api">, referenc
   const { digest, file } = await clientOf(api).artifacts.get(checkReference(reference));
   return { digest, name: file };
 }
-
-export const artifactPath = (reference: string): string => apiPaths.artifacts.get(checkReference(reference));
 
 export function checkReference(reference: string): string {
   if (/^[a-z0-9]/i.test(reference)) return reference;

@@ -1,6 +1,5 @@
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 

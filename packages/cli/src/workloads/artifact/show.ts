@@ -1,6 +1,6 @@
 import { tagText } from "@aether/core/internal/workloads/artifact/names";
 import type { ArtifactShown, Copy } from "@aether/core/internal/workloads/artifact/routes";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";

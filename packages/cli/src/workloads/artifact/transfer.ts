@@ -1,7 +1,6 @@
 /** The client's side of an upload (docs/internals/workloads/artifacts.md). */
 import type { Copy, UploadRequest } from "@aether/core/internal/workloads/artifact/routes";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 

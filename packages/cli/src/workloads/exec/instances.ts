@@ -1,8 +1,7 @@
 /** Which placements of a workload a command means. */
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { slotOf } from "@aether/core/internal/workloads/spec/storage";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { requireLevel } from "../../base/context/require-level.ts";

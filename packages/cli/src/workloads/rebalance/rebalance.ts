@@ -1,6 +1,5 @@
 import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
-import { clientOf, once } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { reasonsText, statusText } from "../../base/placement/text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";

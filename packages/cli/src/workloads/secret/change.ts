@@ -1,7 +1,7 @@
 /** `aether secret set|remove|reseal`. */
 import { randomUUID } from "node:crypto";
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -1,7 +1,7 @@
 /** `aether secret list|history`. */
 import { SecretPath } from "@aether/core/internal/workloads/secret/events";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
-import { clientOf } from "../../base/context/client.ts";
+import { clientOf } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";

@@ -1,7 +1,6 @@
 /** Restored secrets that the cluster has no key for. */
 import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 
 /** Lines for standard error; empty when all can be read. */

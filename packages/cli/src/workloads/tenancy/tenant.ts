@@ -5,8 +5,7 @@ import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/t
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { requireLevel } from "../../base/context/require-level.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -1,8 +1,7 @@
 /** Auctions as the log has them, read and drawn. */
 import type { AuctionEvent, Bid, Tally } from "@aether/core/internal/workloads/auction/events";
 import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api, EntryAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type EntryAnswer } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";

@@ -1,6 +1,5 @@
-import { clientOf, once } from "../../base/context/client.ts";
 import { readTarget } from "../exec/instances.ts";
-import type { Api, Written } from "../../base/context/api.ts";
+import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";

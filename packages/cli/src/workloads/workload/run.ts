@@ -1,5 +1,5 @@
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
-import { clientOf, once } from "../../base/context/client.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

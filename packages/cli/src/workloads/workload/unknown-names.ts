@@ -5,8 +5,7 @@ import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { ServiceSummary } from "@aether/core/internal/delivery/discovery/routes";
 import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { clientOf } from "../../base/context/client.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";
 

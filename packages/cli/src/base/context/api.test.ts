@@ -2,8 +2,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { clientRoutes } from "@aether/core/internal/api/client-routes";
-import type { Api } from "./api.ts";
-import { clientOf } from "./client.ts";
+import { clientOf, type Api } from "./api.ts";
 
 const echo: Pick<Api, "call"> = { call: async <A>(...request: unknown[]) => request as A };
 
