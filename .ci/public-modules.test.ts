@@ -1,5 +1,5 @@
 /** The modules that the packages name in `exports` are a promise: docs/internals/contracts.md. Rewrite the snapshot with AETHER_WRITE_DOCS=1. */
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -38,7 +38,9 @@ it("finds the declarations of the public modules unchanged", () => {
     join(out, "tsconfig.json"),
     JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, files, include: [] }),
   );
-  execFileSync(join(root, "node_modules/.bin/tsc"), ["-p", out], { stdio: "inherit" });
+  // It also writes those of all that they import, and may fail at some: only a public module must have declarations.
+  const { stdout } = spawnSync(join(root, "node_modules/.bin/tsc"), ["-p", out], { cwd: root, encoding: "utf8" });
+  expect(stdout.split("\n").filter((line) => modules.some(({ file }) => line.startsWith(file)))).toEqual([]);
   // Where a type comes from is no part of the promise.
   const declarationsOf = (file: string) => read(join(out, file.replace(/\.ts$/, ".d.ts"))).replaceAll(/^import .*\n/gm, "");
   const now = modules.map(({ specifier, file }) => `// ${specifier}\n${declarationsOf(file)}`).join("\n");
