@@ -7,7 +7,7 @@ import { makeAwsProvider } from "@aether/cloud/internal/aws";
 import { makeAzureProvider } from "@aether/cloud/internal/azure";
 import { makeGcpProvider } from "@aether/cloud/internal/gcp";
 import { makeHetznerProvider } from "@aether/cloud/internal/hetzner";
-import { processSeams, type CloudSeams } from "@aether/cloud/internal/provider-of";
+import { processSeams, type CloudSeams } from "@aether/cloud/internal/create-provider";
 import type { CloudProvider, InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import { fakeDefaults as awsDefaults, FakeEc2 } from "@aether/cloud/internal/testing/aws/fake";
 import { awsSpec } from "@aether/cloud/internal/testing/aws/world";

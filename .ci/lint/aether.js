@@ -185,7 +185,7 @@ const ownHttpClients = [
   "node/src/workloads/artifacts/service.ts",
   "node/src/cluster/backup/peer-repository.ts",
   "node/src/cluster/client/",
-  "node/src/cluster/enrolment/exchange.ts",
+  "node/src/cluster/enrollment/exchange.ts",
   "node/src/installer/client.ts",
   "node/src/fencing/bmc/connection.ts",
   "node/src/cluster/member/peer-http.ts",

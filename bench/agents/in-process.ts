@@ -1,5 +1,5 @@
 /** `node --expose-gc in-process.ts AGENTS HEARTBEATS`: scripted agents at two hubs and the leader's controllers. Prints one line of JSON. */
-import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { AgentFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { beatMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
@@ -14,7 +14,7 @@ import type { InProcessStep } from "./figures.ts";
 import { beatText } from "./sample.ts";
 
 const [count = 0, heartbeats = 0] = process.argv.slice(2).map(Number);
-const hello = { t: "hello", level: agentLevel, version: "0.0.0", boot: "first" } satisfies AgentFrame;
+const hello = { t: "hello", level: agentFeatureLevel, version: "0.0.0", boot: "first" } satisfies AgentFrame;
 const lab = new Lab();
 const got = { views: 0, leases: 0 };
 const link = {
@@ -35,7 +35,7 @@ async function joinAll(): Promise<readonly AgentCertificate[]> {
     boot: hello.boot,
     sequence: 1,
   };
-  const state = { version: hello.version, level: agentLevel, running: 0, strays: [], refused: [], obeys: null };
+  const state = { version: hello.version, level: agentFeatureLevel, running: 0, strays: [], refused: [], obeys: null };
   const joins = Array.from({ length: count }, async (_, n) => {
     const [name, key] = [`box-${n}`, secretHash(`key ${n}`)];
     lab.submit(JoinAgent.of(name, { hash, key, address: "192.0.2.7" }));

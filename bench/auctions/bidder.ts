@@ -7,7 +7,7 @@ import {
   type Announcement,
   type Offer,
 } from "@aether/core/internal/workloads/bid/protocol";
-import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -67,6 +67,6 @@ export class Bidder implements Work {
 
   #bid(announcement: Announcement): unknown {
     this.announcements += 1;
-    return answerOf(announcement, { offer, reserved: this.#reserved, limits: {} }, {});
+    return buildBidAnswer(announcement, { offer, reserved: this.#reserved, limits: {} }, {});
   }
 }

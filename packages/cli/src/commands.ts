@@ -1,6 +1,6 @@
 /** Every command of `aether`, as data: a table for each group. What a command does is loaded only when it runs. */
 import { accessCommands } from "./workloads/exec/commands.ts";
-import { boxCommands } from "./cluster/agent/box-commands.ts";
+import { agentHostCommands } from "./cluster/agent/host-commands.ts";
 import { agentCommands } from "./cluster/agent/commands.ts";
 import { tokenCommands } from "./cluster/agent-token/commands.ts";
 import { alertCommands, alertGroups } from "./monitoring/alerts/commands.ts";
@@ -151,7 +151,7 @@ export const commands: readonly CommandSpec[] = [
   ...chassisCommands,
   ...tokenCommands,
   ...agentCommands,
-  ...boxCommands,
+  ...agentHostCommands,
   ...accessCommands,
   ...hostCommands,
   ...imageCommands,

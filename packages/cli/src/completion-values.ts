@@ -19,15 +19,15 @@ const answerMs = 1_000;
 
 export const run: Run = async (call, shell) => {
   try {
-    shell.out((await namesOf(call.arg("kind"), call.args["typed"] ?? "", call, shell)).map((name) => `${name}\n`).join(""));
+    shell.out((await completeNames(call.arg("kind"), call.args["typed"] ?? "", call, shell)).map((name) => `${name}\n`).join(""));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
   }
   return exit.done;
 };
 
-async function namesOf(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
-  if (kind === "thing") return await thingsOf(typed, call, shell);
+async function completeNames(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
+  if (kind === "thing") return await completeThings(typed, call, shell);
   if (kind === "app") return await (await import("./delivery/deploy/targets.ts")).completedNames(call, shell, answerMs);
   if (kind === "machine") return await (await import("./metal/machine/api.ts")).completedNames(call, shell, answerMs);
   if (["alert", "alert-rule", "receiver"].includes(kind))
@@ -74,11 +74,11 @@ async function workloadNames(api: Api, typed: string): Promise<readonly string[]
 }
 
 /** NOUN/ID: every noun, and after the slash the ids of those that can be listed. */
-async function thingsOf(typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
+async function completeThings(typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
   const prefixes = [...new Set(Array.from(eventCatalog.values(), ({ noun }) => `${noun}/`))];
   const prefix = prefixes.find((each) => typed.startsWith(each));
   if (prefix === undefined) return prefixes;
-  const ids = await namesOf(
+  const ids = await completeNames(
     prefix.slice(0, -1).replace(/^(?:fence|fencing|power)$/, "node"),
     typed.slice(prefix.length),
     call,

@@ -89,7 +89,7 @@ function findOldSpelling(words: readonly string[]): string | null {
  * The alert of a fence repeats the next step of `fence show`, and finds its action by those words.
  */
 const storedTexts =
-  /(?:core\/.*(?:(?<!fence\/)conditions|restore|resizing|-judge)|node\/.*(?:storage\/backup\/\w+|certificates\/controller|cloud-switch))\.ts$/;
+  /(?:core\/.*(?:(?<!fence\/)conditions|restore|resizing|-evaluator)|node\/.*(?:storage\/backup\/\w+|certificates\/controller|cloud-device))\.ts$/;
 
 describe("what people are told to type", () => {
   const mentions = texts.flatMap(({ file, text }) =>

@@ -15,10 +15,10 @@ import { makeSecrets } from "./aws/secrets.ts";
 import { makeServices, type ServiceSeams } from "./aws/services.ts";
 import { asEffect } from "./contract/failure.ts";
 import { asPeer, clusterLabels } from "./contract/labels.ts";
-import type { JudgedMachine, PreflightRequest } from "./contract/preflight.ts";
+import type { PreflightMachine, PreflightRequest } from "./contract/preflight.ts";
 import type { CloudProvider } from "./contract/provider.ts";
 
-export interface AwsOptions extends PreflightRequest<JudgedMachine> {
+export interface AwsOptions extends PreflightRequest<PreflightMachine> {
   readonly cluster: string;
   readonly region: string;
   /** The only one in which anything is done, twelve digits; any when it is absent. */

@@ -8,7 +8,7 @@ import { resourceId } from "./azure/create-body.ts";
 import { classifyAzure, remainingCalls } from "./azure/errors.ts";
 import { fault } from "./azure/failure.ts";
 import { makeLoadBalancers } from "./azure/load-balancers.ts";
-import { audienceTokens, claimsOf, signerOf, type Audience } from "./azure/login.ts";
+import { audienceTokens, readClaims, signerOf, type Audience } from "./azure/login.ts";
 import { defaultTimes, type AzureOptions, type AzureSeams, type AzureTimes } from "./azure/options.ts";
 import { preflight } from "./azure/preflight.ts";
 import { makeRest, type Rest } from "./azure/rest.ts";
@@ -39,7 +39,7 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
   const parts = { ...seams, credentials: options.credentials, env: options.env };
   const tokens = audienceTokens(parts, management);
   const account = `azure ${base.origin} ${subscription}`;
-  const rest = restOf(base, signerOf(parts, tokens), account, managementLimits, seams, times);
+  const rest = createRest(base, signerOf(parts, tokens), account, managementLimits, seams, times);
   const api = makeComputeApi(rest, subscription, resourceGroup);
   const compute = makeCompute({ place: options, rest, api, clock, times });
   const group = resourceId(options, "", "").replace(/\/providers.*$/, "");
@@ -52,7 +52,7 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
     ...(options.vault === null ? {} : vaultParts(options, options.vault, seams, times)),
     loadBalancers: makeLoadBalancers({ cluster, rest, api, clock, group, withinMs: times.powerMs }),
     preflight: asEffect((signal) =>
-      preflight({ rest, api: makeCatalogApi(rest, options), clock, claims: () => claimsOf(tokens), options }, signal),
+      preflight({ rest, api: makeCatalogApi(rest, options), clock, claims: () => readClaims(tokens), options }, signal),
     ),
   };
 }
@@ -74,11 +74,11 @@ function vaultParts(options: AzureOptions, name: string, seams: AzureSeams, time
   const base = endpointsFrom("azure", options.env, () => url).base("vault");
   const parts = { ...seams, credentials: options.credentials, env: options.env };
   const signer = signerOf(parts, audienceTokens(parts, "https://vault.azure.net"));
-  const vault = makeVault(restOf(base, signer, `azure ${base.origin} vault`, vaultLimits, seams, times));
+  const vault = makeVault(createRest(base, signer, `azure ${base.origin} vault`, vaultLimits, seams, times));
   return { secrets: makeSecrets(vault), certificates: makeCertificates(vault, options.certificateIssuer ?? "Self") };
 }
 
-function restOf(base: URL, signer: Signer, account: string, limits: RateLimits, seams: AzureSeams, times: AzureTimes): Rest {
+function createRest(base: URL, signer: Signer, account: string, limits: RateLimits, seams: AzureSeams, times: AzureTimes): Rest {
   const { transport, clock, random } = seams;
   const client = makeApiClient({
     provider: "azure",

@@ -6,7 +6,7 @@ import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { asEffect } from "./contract/failure.ts";
 import { makeActionWaiter } from "./hetzner/actions.ts";
 import { makeHetznerApi } from "./hetzner/api.ts";
-import { makeCatalogue, pricesOf } from "./hetzner/catalogue.ts";
+import { makeCatalogue, extractPrices } from "./hetzner/catalogue.ts";
 import { makeCertificates } from "./hetzner/certificates.ts";
 import { defaultTimes, makeCompute, type HetznerTimes } from "./hetzner/compute.ts";
 import { classifyHetzner, remainingCalls } from "./hetzner/errors.ts";
@@ -20,11 +20,11 @@ import type { RetryPolicy } from "./http/retry.ts";
 import { bearer } from "./http/signer.ts";
 import type { Transport } from "./http/transport.ts";
 import { asPeer, clusterLabels } from "./contract/labels.ts";
-import type { JudgedMachine, PreflightRequest } from "./contract/preflight.ts";
+import type { PreflightMachine, PreflightRequest } from "./contract/preflight.ts";
 import type { CloudProvider } from "./contract/provider.ts";
 import { envSecrets } from "./secrets/env-secrets.ts";
 
-export interface HetznerOptions extends PreflightRequest<JudgedMachine> {
+export interface HetznerOptions extends PreflightRequest<PreflightMachine> {
   readonly cluster: string;
   /** A location of the vendor's, "fsn1", for what names no zone. */
   readonly region: string;
@@ -80,7 +80,7 @@ export function makeHetznerProvider(options: HetznerOptions, seams: HetznerSeams
     secrets: envSecrets("hetzner", options.env),
     loadBalancers: makeLoadBalancers({ api, actions, clock }),
     certificates: makeCertificates({ api, now: clock.now, issuer: options.issuer }),
-    prices: asEffect(async (signal) => pricesOf(await catalogue.serverTypes(signal))),
+    prices: asEffect(async (signal) => extractPrices(await catalogue.serverTypes(signal))),
     preflight: asEffect((signal) => preflight(api, options.region, options.machine, signal, options, clock.now)),
   };
 }

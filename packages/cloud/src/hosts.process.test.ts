@@ -6,7 +6,7 @@ import { createServer, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { hostOf, type Host } from "@aether/core/internal/config/hosts-settings";
+import { toHost, type Host } from "@aether/core/internal/config/hosts-settings";
 import { makeHostsProvider } from "./hosts.ts";
 import { checkHosts } from "./hosts/checks.ts";
 import { HostInstances } from "./hosts/instances.ts";
@@ -41,7 +41,7 @@ describe.skipIf(obstacle !== null)(`in a lab of hosts${obstacle === null ? "" : 
     relays.push(relay);
     await once(relay.listen(0, "127.0.0.1"), "listening");
     const address = `127.0.0.1:${(relay.address() as AddressInfo).port}`;
-    return hostOf({ name, address, peer_address: name, login: `${user}@${name}`, power_command: `machine ${name}` }, 7400);
+    return toHost({ name, address, peer_address: name, login: `${user}@${name}`, power_command: `machine ${name}` }, 7400);
   }
 
   const open = (inventory = [alpha, beta], digest = sha256, records = "records.json"): HostInstances =>

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { clusterLabels, nodeLabels } from "./contract/labels.ts";
 import { makeLocalProvider, type LocalOptions } from "./local.ts";
 import { choosePorts } from "./local/ports.ts";
-import { isAlive, startOf } from "./local/process-table.ts";
+import { isAlive, readStartTime } from "./local/process-table.ts";
 import { recordPath, type InstanceRecord } from "./local/registry.ts";
 import type { CloudError, CloudProvider, Instance, InstanceSpec } from "./contract/provider.ts";
 import { conformance, type CloudWorld } from "./testing/conformance.ts";
@@ -50,7 +50,7 @@ async function makeWorld(): Promise<LocalWorld> {
     answers: (instance) => answers(instance.address),
     crash: async (instance) => {
       process.kill(pidOf(instance), "SIGKILL");
-      await expect.poll(() => startOf(pidOf(instance))).toBeNull();
+      await expect.poll(() => readStartTime(pidOf(instance))).toBeNull();
     },
     close: async () => {
       for (const instance of await run(provider.compute.list(clusterLabels(cluster.name)))) {

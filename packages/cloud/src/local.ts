@@ -19,7 +19,7 @@ import { makeLocalCertificates } from "./local/certificates.ts";
 import { exclusively } from "./local/exclusive.ts";
 import { fault } from "./local/failure.ts";
 import { isPortFree } from "./local/ports.ts";
-import { isAlive, startOf } from "./local/process-table.ts";
+import { isAlive, readStartTime } from "./local/process-table.ts";
 import { readRecord, readRecords, writeRecord, type InstanceRecord } from "./local/registry.ts";
 import type {
   CloudProvider,
@@ -54,7 +54,7 @@ const freeBytesMin = 256 * 1024 * 1024;
 
 /** Everything the local provider can do for one cluster. Nothing is touched until an effect runs. */
 export function makeLocalProvider(options: LocalOptions): CloudProvider {
-  const byId = (op: string, id: InstanceId) => recordOf(options, op, id);
+  const byId = (op: string, id: InstanceId) => requireRecord(options, op, id);
   return {
     name: "local",
     compute: {
@@ -176,14 +176,14 @@ async function label(options: LocalOptions, id: InstanceId, patch: LabelPatch): 
   const wrong = patchFault(patch);
   if (wrong !== null) throw fault({ _tag: "Invalid", op: `label ${id}`, message: wrong });
   return exclusively(options.registryDir, nameOf(id), "label", async () => {
-    const record = await recordOf(options, "label", id);
+    const record = await requireRecord(options, "label", id);
     const labelled = { ...record, labels: applyLabels(record.labels, patch) };
     await writeRecord(options.registryDir, labelled);
     return describe(options, labelled);
   });
 }
 
-async function recordOf(options: LocalOptions, op: string, id: InstanceId): Promise<InstanceRecord> {
+async function requireRecord(options: LocalOptions, op: string, id: InstanceId): Promise<InstanceRecord> {
   const record = await readRecord(options.registryDir, nameOf(id));
   if (record?.id === id) return record;
   throw fault({ _tag: "NotFound", eventual: false, op: `${op} ${id}`, message: `there is no instance ${id}` });
@@ -193,7 +193,7 @@ function describe(options: LocalFolders, record: InstanceRecord): Instance {
   const alive = record.process !== null && isAlive(record.process);
   const folder = join(options.nodesDir, record.name);
   const pid: Record<string, number> = alive && record.process !== null ? { pid: record.process.pid } : {};
-  const [state, rawState] = stateOf(record, alive);
+  const [state, rawState] = toInstanceState(record, alive);
   return {
     id: record.id as InstanceId,
     name: record.name,
@@ -206,7 +206,7 @@ function describe(options: LocalFolders, record: InstanceRecord): Instance {
   };
 }
 
-function stateOf(record: InstanceRecord, alive: boolean): readonly [InstanceState, string] {
+function toInstanceState(record: InstanceRecord, alive: boolean): readonly [InstanceState, string] {
   if (record.power === "starting") return ["pending", "starting"];
   if (record.power === "deleting") return ["deleting", "deleting"];
   if (record.power === "on") return alive ? ["running", "running"] : ["failed", "ended by itself"];
@@ -262,7 +262,11 @@ async function preflight(options: LocalOptions) {
   const disk = await statfs(options.nodesDir);
   const freeBytes = disk.bavail * disk.bsize;
   return [
-    { check: "/proc shows processes", ok: startOf(process.pid) !== null, detail: "pid and start time identify an instance" },
+    {
+      check: "/proc shows processes",
+      ok: readStartTime(process.pid) !== null,
+      detail: "pid and start time identify an instance",
+    },
     { check: "the node binary", ok: await can(options.daemon.node, constants.X_OK), detail: options.daemon.node },
     { check: "the daemon", ...(await daemonCheck(options.daemon.entry)) },
     { check: "the nodes' folder is writable", ok: await can(options.nodesDir, constants.W_OK), detail: options.nodesDir },

@@ -1,6 +1,6 @@
 /** `npm run jitter`: counts the fences of a cluster whose boxes are all sound, under delays, losses, stalls and elections. */
 import { parseArgs } from "node:util";
-import { sumOf } from "./counts.ts";
+import { sumCounts } from "./counts.ts";
 import { falseFencesOf, jitterPlan } from "./profiles/fencing/jitter-run.ts";
 import { runProgram } from "./program.ts";
 import { simulate } from "./simulation.ts";
@@ -25,21 +25,21 @@ function parse() {
   return { totalMs: hours * hourMs, from, stallMs, timeline: values.timeline === true };
 }
 
-const say = (line: string): boolean => process.stdout.write(`${line}\n`);
+const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 
 await runProgram(usage, parse, async ({ totalMs, from, stallMs, timeline }) => {
   let total: Readonly<Record<string, number>> = falseFencesOf({});
-  say(["hours", ...Object.keys(total)].join("  "));
+  print(["hours", ...Object.keys(total)].join("  "));
   for (let [seed, doneMs] = [from, 0]; doneMs < totalMs; seed++) {
     const report = await simulate({ seed, plan: jitterPlan(seed, Math.min(runMs, totalMs - doneMs), stallMs) });
-    if (timeline) say(report.timeline.join("\n"));
+    if (timeline) print(report.timeline.join("\n"));
     if (report.violation !== null) {
-      say(`BROKEN seed ${seed}: ${report.violation.message}`);
+      print(`BROKEN seed ${seed}: ${report.violation.message}`);
       return 1;
     }
-    [total, doneMs] = [sumOf([total, falseFencesOf(report.counts)]), doneMs + report.plan.forMs];
+    [total, doneMs] = [sumCounts([total, falseFencesOf(report.counts)]), doneMs + report.plan.forMs];
     const row = Object.entries<string | number>({ hours: (doneMs / hourMs).toFixed(1), ...total });
-    say(row.map(([name, count]) => String(count).padStart(name.length)).join("  "));
+    print(row.map(([name, count]) => String(count).padStart(name.length)).join("  "));
   }
   return total["switched off"] === 0 ? 0 : 1;
 });

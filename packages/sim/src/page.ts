@@ -20,13 +20,13 @@ interface Place {
 
 /** The page with `text` in the block `name`, which says that `command` made it. Throws when the page has no such block. */
 export function withBlock(page: string, name: string, command: string, text: string): string {
-  const { marker, to } = placeOf(page, name);
+  const { marker, to } = locateBlock(page, name);
   return `${page.slice(0, marker)}<!-- ${name} begins: made by ${command} -->\n${text.trim()}\n${page.slice(to)}`;
 }
 
 /** What stands in the block `name`. Throws when the page has no such block. */
 export function blockOf(page: string, name: string): string {
-  const { from, to } = placeOf(page, name);
+  const { from, to } = locateBlock(page, name);
   return page.slice(from, to).trim();
 }
 
@@ -45,7 +45,7 @@ export function table(head: readonly string[], rows: readonly (readonly (string 
   return [line(head), rule, ...rows.map((row) => line(row.map(cell)))].join("\n");
 }
 
-function placeOf(page: string, name: string): Place {
+function locateBlock(page: string, name: string): Place {
   const begin = new RegExp(`^<!-- ${name} begins: made by .* -->\\n`, "m").exec(page);
   const end = `<!-- ${name} ends -->`;
   const from = begin === null ? -1 : begin.index + begin[0].length;

@@ -4,7 +4,7 @@ import { type Defect, defects, type FaultKind, faultKinds, type RunOptions } fro
 import type { RunReport } from "./run-report.ts";
 import { simulate } from "./simulation.ts";
 import { readRegression, writeRegression } from "./regressions.ts";
-import { commitOf } from "./soak/record.ts";
+import { readCommit } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
 
 const usage = `usage: npm run sim -- --seed N
@@ -119,7 +119,7 @@ async function main(options: Options): Promise<number> {
   if (report.violation === null) return 0;
   if (options.pin !== undefined) {
     const { plan, violation } = report;
-    writeRegression(options.pin, { found: options.found, commit: commitOf(import.meta.dirname), rule: violation.rule, plan });
+    writeRegression(options.pin, { found: options.found, commit: readCommit(import.meta.dirname), rule: violation.rule, plan });
   }
   return 1;
 }

@@ -6,17 +6,17 @@
 import { members } from "@aether/core/internal/cluster/member/state";
 import type { NodeId } from "@aether/raft/internal/types";
 import { firstEntry } from "@aether/store/internal/log/start";
-import { rowsOf } from "./checks/restores.ts";
+import { formatWorld } from "./checks/restores.ts";
 import { hold, Violation } from "./checks/violation.ts";
-import { judge } from "./profiles/cluster/load/judgement.ts";
+import { checkHistories } from "./profiles/cluster/load/check-histories.ts";
 import { checkPast } from "./checks/reading-back.ts";
-import { checkStanding } from "./cluster/standing-check.ts";
+import { checkDurableState } from "./cluster/durable-state-check.ts";
 import { Watcher } from "./checks/watching.ts";
 import { Cluster } from "./cluster/cluster.ts";
 import { checkControllers } from "./cluster/controller-checks.ts";
 import { initialise, insist, joinCluster } from "./cluster/newcomers.ts";
 import { addressOf, clusterId } from "./world/names.ts";
-import { stateOf } from "./cluster/state-text.ts";
+import { describeNodes } from "./cluster/state-text.ts";
 import type { SimNode } from "./cluster/node.ts";
 import { Client } from "./profiles/cluster/load/client.ts";
 import { Backups } from "./profiles/cluster/load/backups.ts";
@@ -25,7 +25,7 @@ import { FaultInjector } from "./faults/injector.ts";
 import { concludeDomains, makeDomains, type Domains } from "./domains.ts";
 import { calm } from "./net/network.ts";
 import { LastDisk } from "./profiles/cluster/recovery/last-disk.ts";
-import { prefixed, sumOf } from "./counts.ts";
+import { prefixed, sumCounts } from "./counts.ts";
 import { RollingUpgrade } from "./profiles/cluster/upgrade/rolling-upgrade.ts";
 import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan/plan.ts";
@@ -35,7 +35,7 @@ import type { RunReport } from "./run-report.ts";
 const limits = { form: 60_000, reopen: 30_000, elect: 60_000, converge: 180_000, drain: 30_000, answer: 10_000, agents: 300_000 };
 const watchers = 2;
 /** Between two looks at what has to be so at any moment. What members owe takes some ticks. */
-const lookMs = ({ tickMs }: Plan): number => Math.max(25, 2.5 * tickMs);
+const pollMs = ({ tickMs }: Plan): number => Math.max(25, 2.5 * tickMs);
 
 export async function simulate(options: RunOptions): Promise<RunReport> {
   const simulation = new Simulation(drawPlan(options));
@@ -94,7 +94,7 @@ class Simulation {
     await this.#agree();
     await this.#readBack();
     await this.#readBackups();
-    judge(this.cluster.history, this.#clients, this.#restorers);
+    checkHistories(this.cluster.history, this.#clients, this.#restorers);
     left?.recover();
     if (left !== null) await this.#must("a disk that is left is gone on with", limits.drain, () => left.done);
     const readmitted = every(50, world, () => (this.cluster.nodes.forEach((node) => this.#readmit(node)), true));
@@ -114,11 +114,11 @@ class Simulation {
       faults: this.#injector.counts,
       network: network.counts,
       disk: counts,
-      clients: sumOf(this.#clients.map((client) => client.counts)),
-      restorers: sumOf(this.#restorers.map((restorer) => restorer.counts)),
+      clients: sumCounts(this.#clients.map((client) => client.counts)),
+      restorers: sumCounts(this.#restorers.map((restorer) => restorer.counts)),
       backups: this.#backups.counts,
       cloud: this.cluster.cloud.counts,
-      watch: sumOf(this.#watchers.map((watcher) => watcher.counts)),
+      watch: sumCounts(this.#watchers.map((watcher) => watcher.counts)),
       ...Object.fromEntries(Object.entries(this.#domains).map(([name, part]) => [name, part?.counts])),
       upgrade: this.#upgrade?.counts,
     });
@@ -132,7 +132,7 @@ class Simulation {
     });
   }
 
-  async #must(rule: string, limitMs: number, met: () => boolean, state = () => stateOf(this.cluster.nodes)): Promise<void> {
+  async #must(rule: string, limitMs: number, met: () => boolean, state = () => describeNodes(this.cluster.nodes)): Promise<void> {
     if (await this.#pass(this.cluster.world.now + limitMs, met)) return;
     throw new Violation(rule, `not within ${limitMs} ms: ${state()}`);
   }
@@ -172,22 +172,22 @@ class Simulation {
     const chance = cluster.stream("watchers");
     for (let i = 0; i < watchers; i++)
       this.#watchers.push(new Watcher(cluster.world, cluster.history, cluster.stream(`watch/${i}`)));
-    const look = (): void => {
+    const poll = (): void => {
       for (const watcher of this.#watchers) {
         const { process, running } = chance.pick(cluster.nodes);
         const moves = !watcher.attached || chance.chance(0.05);
         if (moves && running !== null && process?.paused === false) watcher.attach(running.store, process);
       }
-      cluster.world.after(4 * lookMs(cluster.plan), null, "watchers", look);
+      cluster.world.after(4 * pollMs(cluster.plan), null, "watchers", poll);
     };
-    look();
+    poll();
   }
 
   #watch(): void {
     const { cluster } = this;
-    cluster.observe(() => checkStanding(cluster));
+    cluster.observe(() => checkDurableState(cluster));
     cluster.observe(() => cluster.checkOwed());
-    cluster.world.after(lookMs(cluster.plan), null, "looks", () => this.#watch());
+    cluster.world.after(pollMs(cluster.plan), null, "looks", () => this.#watch());
   }
 
   /** A part of the nodes that holds a quorum is healed, all others stop; that part has to commit. */
@@ -322,13 +322,13 @@ class Simulation {
     const tops = this.cluster.nodes.filter(({ gone }) => !gone).map(({ running }) => running?.store.applied ?? 0);
     if (tops.some((top) => top !== this.cluster.history.top)) return false;
     const { history } = this.cluster;
-    const rows = rowsOf(history.restores.world);
+    const rows = formatWorld(history.restores.world);
     for (const { member, running } of this.cluster.nodes) {
       if (running === null || member === null) continue;
       const { store } = running;
       history.digest(member, store.applied, store.stateDigest().digest);
       const differs = (): string => `member ${member} at ${store.applied}`;
-      hold(store.applied !== history.top || rowsOf(store.world) === rows, "rows are what the log makes of them", differs);
+      hold(store.applied !== history.top || formatWorld(store.world) === rows, "rows are what the log makes of them", differs);
     }
     return true;
   }

@@ -8,8 +8,8 @@ import { simulate } from "./simulation.ts";
 import { writeBlock } from "./page.ts";
 import type { RunOptions } from "./plan/plan.ts";
 import { commandFor, shrink } from "./shrink.ts";
-import { commitOf, machineLine, putRecord, readRecords, soakPage, soakRecords } from "./soak/record.ts";
-import { runOf, Soak } from "./soak/soak.ts";
+import { readCommit, machineLine, putRecord, readRecords, soakPage, soakRecords } from "./soak/record.ts";
+import { chooseRunOptions, Soak } from "./soak/soak.ts";
 import { runProgram } from "./program.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--runs N]
@@ -98,16 +98,16 @@ function parse() {
 
 async function simulated(options: Options): Promise<number> {
   const { record, ...rest } = options;
-  const say = (text: string): boolean => process.stdout.write(`${text}\n`);
+  const print = (text: string): boolean => process.stdout.write(`${text}\n`);
   const onBroken = ({ seed, message }: { readonly seed: number; readonly message: string }): void => {
-    say(`BROKEN seed ${seed}: ${message}\nlive it again: ${commandFor(runOf(seed, options))}`);
+    print(`BROKEN seed ${seed}: ${message}\nlive it again: ${commandFor(chooseRunOptions(seed, options))}`);
   };
   const soak = new Soak({ ...rest, onBroken });
-  const facts = { commit: commitOf(import.meta.dirname), machine: machineLine() };
-  say(`from seed ${options.from}, ${options.cores} at a time, commit ${facts.commit}`);
+  const facts = { commit: readCommit(import.meta.dirname), machine: machineLine() };
+  print(`from seed ${options.from}, ${options.cores} at a time, commit ${facts.commit}`);
   const write = (): Promise<void> => (record === undefined ? Promise.resolve() : putRecord(soak.record(facts), record));
   let writing = Promise.resolve();
-  const telling = setInterval(() => say(soak.progress()), tellMs);
+  const telling = setInterval(() => print(soak.progress()), tellMs);
   const keep = (): void => {
     writing = writing.then(write);
   };
@@ -121,27 +121,27 @@ async function simulated(options: Options): Promise<number> {
   await writing;
   await write();
   const { counts } = soak.record(facts);
-  say(
+  print(
     Object.entries(counts)
       .map(([name, count]) => `${name.padEnd(24)} ${count}`)
       .join("\n"),
   );
-  say(soak.progress());
+  print(soak.progress());
   const [first] = soak.broken;
   if (first === undefined) {
-    say("every run was sound");
+    print("every run was sound");
     return 0;
   }
-  if (!options.keepGoing) await tellSmaller(runOf(first.seed, options), say);
+  if (!options.keepGoing) await tellSmaller(chooseRunOptions(first.seed, options), print);
   return 1;
 }
 
-async function tellSmaller(simulation: RunOptions, say: (text: string) => void): Promise<void> {
-  say("making it smaller …");
+async function tellSmaller(simulation: RunOptions, print: (text: string) => void): Promise<void> {
+  print("making it smaller …");
   const broken = await simulate(simulation);
-  if (broken.violation === null) return say("simulated again it is sound: the simulator itself is at fault");
+  if (broken.violation === null) return print("simulated again it is sound: the simulator itself is at fault");
   const least = await shrink(simulation, broken, simulate);
-  say(`${least.report.violation?.message}\nlive it again: ${commandFor(least.options)}`);
+  print(`${least.report.violation?.message}\nlive it again: ${commandFor(least.options)}`);
 }
 
 async function main(options: Options): Promise<number> {

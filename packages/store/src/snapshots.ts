@@ -42,7 +42,7 @@ export async function openSnapshotsOn(folder: FileFolder, pace: () => Pace = () 
       found.push(meta);
     } catch (error) {
       if (!(error instanceof SnapshotDamaged)) throw error;
-      await setAside(folder, name);
+      await quarantine(folder, name);
     }
   }
   // More than are kept stay until the next one comes: the log may have been begun anew with an older one, still to be restored.
@@ -50,19 +50,19 @@ export async function openSnapshotsOn(folder: FileFolder, pace: () => Pace = () 
 }
 
 /** Durably, or it would be found damaged at every start. */
-async function setAside(folder: FileFolder, name: string): Promise<void> {
+async function quarantine(folder: FileFolder, name: string): Promise<void> {
   await folder.rename(name, `${name}.damaged`);
   await folder.sync();
 }
 
 /** The rows of a snapshot, in order, from any store that holds it; throws {@link SnapshotDamaged} when a check fails. */
 export async function* readRows(store: SnapshotStore, meta: SnapMeta): AsyncGenerator<Uint8Array> {
-  const parser = new SnapshotParser(chunksOf(store, meta));
+  const parser = new SnapshotParser(readChunks(store, meta));
   checkHead(await parser.head(), meta);
   yield* parser.rows();
 }
 
-async function* chunksOf(store: SnapshotStore, meta: SnapMeta): AsyncGenerator<Uint8Array> {
+async function* readChunks(store: SnapshotStore, meta: SnapMeta): AsyncGenerator<Uint8Array> {
   for (let offset = 0, eof = false; !eof;) {
     const chunk = await store.read(meta, offset, readAhead);
     yield chunk.bytes;
@@ -74,13 +74,13 @@ async function* chunksOf(store: SnapshotStore, meta: SnapMeta): AsyncGenerator<U
 /** Reads a whole file and gives what it is a snapshot of. Throws {@link SnapshotDamaged}. */
 const verifySnapshot = (folder: FileFolder, name: string, pace: Pace): Promise<SnapMeta> =>
   withFile(folder, name, "read", async (file) => {
-    const parser = new SnapshotParser(piecesOf(file, pace));
+    const parser = new SnapshotParser(readPieces(file, pace));
     const { id, membership, digest } = await parser.head();
     await parser.finish();
     return { id, membership, digest, bytes: await file.size() };
   });
 
-async function* piecesOf(file: OpenFile, pace: Pace): AsyncGenerator<Uint8Array> {
+async function* readPieces(file: OpenFile, pace: Pace): AsyncGenerator<Uint8Array> {
   const buffer = Buffer.allocUnsafe(readAhead);
   for (let offset = 0; ;) {
     const piece = await file.read(offset, readAhead, buffer);
@@ -180,7 +180,7 @@ class FileSnapshots implements SnapshotStore {
       if (this.#find(m) !== held) return false;
       if (!(error instanceof SnapshotDamaged)) throw error;
       this.#held = this.#held.filter((one) => one !== held);
-      await setAside(this.#folder, nameOf(held));
+      await quarantine(this.#folder, nameOf(held));
       return false;
     }
   }

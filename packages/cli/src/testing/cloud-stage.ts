@@ -46,7 +46,7 @@ export class CloudStage<V extends Vendor> {
     bundle?: MachineRoomOptions["bundle"],
   ): Promise<CloudStage<V>> {
     const folder = mkdtempSync(join(tmpdir(), "aether-stage-"));
-    // Nodes have of the operator's environment only what they are given when they enrol.
+    // Nodes have of the operator's environment only what they are given when they enroll.
     let machineEnv: Readonly<Record<string, string>> = {};
     const room = await openMachineRoom({ folder: join(folder, "room"), entry, env: () => machineEnv, ...(bundle && { bundle }) });
     const vendor = vendorOf(room);

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:
 import { dirname, join, resolve } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
-import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { version as ownVersion } from "@aether/node/internal/base/process/version";
 import { buildOf } from "@aether/node/internal/cluster/upgrade/archive";
 import { bundleFiles, releaseOf } from "../base/bundle/bundle-files.ts";
@@ -68,7 +68,7 @@ export async function makeTestBundle(
   folder: string,
   version: string,
   changes: Changes = {},
-): Promise<{ readonly file: string; readonly sha256: string; readonly release: Release }> {
+): Promise<{ readonly file: string; readonly sha256: string; readonly release: AetherRelease }> {
   const { level = featureLevel, first = "", replace } = changes;
   const daemon = join(root, "packages/node/dist/aetherd.js");
   const edits: readonly (readonly [RegExp, string])[] = [

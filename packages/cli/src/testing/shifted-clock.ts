@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess, startOf } from "@aether/cloud/internal/local/process-table";
+import { awaitEnd, signalProcess, readStartTime } from "@aether/cloud/internal/local/process-table";
 import { writeRecord } from "@aether/cloud/internal/local/registry";
 import { canShift, fakeTime } from "@aether/node/internal/testing/fake-time";
 import type { Operator } from "./operator.ts";
@@ -37,6 +37,6 @@ export class ShiftedClock {
     const child = spawn(command, args, { cwd, env: { ...env, ...shifted }, detached: true, stdio: "ignore" });
     child.unref();
     const { pid = 0 } = child;
-    await writeRecord(records, { ...record, process: { pid, start: startOf(pid) ?? "ended" } });
+    await writeRecord(records, { ...record, process: { pid, start: readStartTime(pid) ?? "ended" } });
   }
 }

@@ -8,7 +8,7 @@ import type { Sts } from "./sts.ts";
 /** `account`: twelve digits. Asks once who calls, before the first call that matters; fails as Auth forbidden. */
 export function guardAccount(compute: Compute, sts: Sts, account: string): Compute {
   let isOurs = false;
-  const look = asEffect(async (signal) => {
+  const poll = asEffect(async (signal) => {
     if (isOurs) return;
     const caller = await sts.caller(signal);
     isOurs = caller.account === account;
@@ -16,7 +16,7 @@ export function guardAccount(compute: Compute, sts: Sts, account: string): Compu
     const message = `the credentials are of account ${caller.account}, and [aws] account is ${account}`;
     throw fault({ _tag: "Auth", kind: "forbidden", op: "look whose account it is", message });
   });
-  const after = <A>(effect: Effect<A, CloudError>): Effect<A, CloudError> => flatMap(look, () => effect);
+  const after = <A>(effect: Effect<A, CloudError>): Effect<A, CloudError> => flatMap(poll, () => effect);
   return {
     ensure: (spec) => after(compute.ensure(spec)),
     get: (id) => after(compute.get(id)),

@@ -70,7 +70,7 @@ export interface Catalogue {
 export function makeCatalogue(client: ApiClient): Catalogue {
   const call = formCaller(client, "ec2", ec2Version);
   const groupsBy = async (filters: Parameters<typeof filterParams>[0], signal: AbortSignal) =>
-    (await call("DescribeSecurityGroups", "", filterParams(filters), signal)).items("securityGroupInfo").map(groupOf);
+    (await call("DescribeSecurityGroups", "", filterParams(filters), signal)).items("securityGroupInfo").map(parseSecurityGroup);
   return {
     offerings: async (sizes, signal) => {
       const params: Params = [["LocationType", "availability-zone"], ...filterParams([["instance-type", sizes]])];
@@ -90,7 +90,9 @@ export function makeCatalogue(client: ApiClient): Catalogue {
     types: async (sizes, signal) => {
       if (sizes.length === 0) return [];
       const params = sizes.map((size, at) => [`InstanceType.${at + 1}`, size] as const);
-      return (await call("DescribeInstanceTypes", sizes.join(" "), params, signal)).items("instanceTypeSet").map(typeOf);
+      return (await call("DescribeInstanceTypes", sizes.join(" "), params, signal))
+        .items("instanceTypeSet")
+        .map(parseInstanceType);
     },
     ami: async (id, signal) => {
       const [found] = (await call("DescribeImages", id, [["ImageId.1", id]], signal)).items("imagesSet");
@@ -99,7 +101,7 @@ export function makeCatalogue(client: ApiClient): Catalogue {
     },
     subnets: async (ids, signal) => {
       const answer = await call("DescribeSubnets", ids.join(" "), filterParams([["subnet-id", ids]]), signal);
-      return answer.items("subnetSet").map(subnetOf);
+      return answer.items("subnetSet").map(parseSubnet);
     },
     groups: (ids, signal) => groupsBy([["group-id", ids]], signal),
     defaultGroup: async (vpc, signal) => {
@@ -107,7 +109,9 @@ export function makeCatalogue(client: ApiClient): Catalogue {
       return (await groupsBy(filters, signal))[0] ?? null;
     },
     routeTables: async (vpc, signal) =>
-      (await call("DescribeRouteTables", vpc, filterParams([["vpc-id", [vpc]]]), signal)).items("routeTableSet").map(routesOf),
+      (await call("DescribeRouteTables", vpc, filterParams([["vpc-id", [vpc]]]), signal))
+        .items("routeTableSet")
+        .map(parseRouteTable),
     defaultVpc: async (signal) => {
       const answer = await call("DescribeAccountAttributes", "", [["AttributeName.1", "default-vpc"]], signal);
       const values = answer.items("accountAttributeSet").flatMap((item) => item.items("attributeValueSet"));
@@ -116,14 +120,14 @@ export function makeCatalogue(client: ApiClient): Catalogue {
   };
 }
 
-const typeOf = (item: XmlNode): InstanceType => ({
+const parseInstanceType = (item: XmlNode): InstanceType => ({
   name: item.textOf("instanceType"),
   cpus: Number(item.child("vCpuInfo")?.textOf("defaultVCpus")),
   memoryMb: Number(item.child("memoryInfo")?.textOf("sizeInMiB")),
   architectures: (item.child("processorInfo")?.items("supportedArchitectures") ?? []).map(({ text }) => text),
 });
 
-function subnetOf(item: XmlNode): Subnet {
+function parseSubnet(item: XmlNode): Subnet {
   const [id, zone, vpc] = [item.textOf("subnetId"), item.textOf("availabilityZone"), item.textOf("vpcId")];
   if (id === "" || zone === "") throw protocol("DescribeSubnets", "a subnet without id or zone");
   return { id, zone, vpc, freeAddresses: Number(item.textOf("availableIpAddressCount")) };
@@ -132,7 +136,7 @@ function subnetOf(item: XmlNode): Subnet {
 /** Of a route's target only one is set. */
 const targets = ["gatewayId", "natGatewayId", "transitGatewayId", "instanceId", "networkInterfaceId", "vpcPeeringConnectionId"];
 
-function routesOf(item: XmlNode): RouteTable {
+function parseRouteTable(item: XmlNode): RouteTable {
   const associations = item.items("associationSet");
   const route = item.items("routeSet").find((one) => one.textOf("destinationCidrBlock") === "0.0.0.0/0");
   return {
@@ -142,7 +146,7 @@ function routesOf(item: XmlNode): RouteTable {
   };
 }
 
-const groupOf = (item: XmlNode): SecurityGroup => ({
+const parseSecurityGroup = (item: XmlNode): SecurityGroup => ({
   id: item.textOf("groupId"),
   vpc: item.textOf("vpcId"),
   rules: item.items("ipPermissions").map((rule) => ({

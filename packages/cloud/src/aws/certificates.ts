@@ -36,7 +36,7 @@ export function makeCertificates(parts: CertificateParts): Certificates {
     importPem: (name, pem, labels) =>
       asEffect((signal) => {
         const { leaf, intermediates } = splitChain(pem.chain);
-        const digest = digestOf(["import", pem.chain.trim()]);
+        const digest = computeDigest(["import", pem.chain.trim()]);
         const tags = { ...labels, [nameTag]: name, [specTag]: digest };
         return importPem(parts, name, { leaf, intermediates, key: pem.key, tags }, signal);
       }),
@@ -67,12 +67,12 @@ async function ensure(parts: CertificateParts, name: string, domains: readonly s
   const op = `ensure certificate ${name}`;
   refuseLabels(op, labels);
   if (domains.length === 0) throw fault({ _tag: "Invalid", op, message: "a certificate needs a domain" });
-  const digest = digestOf(["issue", ...domains.toSorted()]);
+  const digest = computeDigest(["issue", ...domains.toSorted()]);
   const known = (await named(parts, name, labels, signal))[0];
   if (known !== undefined) return sameOrConflict(parts, name, known, digest, op, signal);
   const tags = { ...labels, [nameTag]: name, [specTag]: digest };
   const sorted = Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1));
-  const token = digestOf([name, digest, ...sorted.flat()]).slice(0, 32);
+  const token = computeDigest([name, digest, ...sorted.flat()]).slice(0, 32);
   const arn = await parts.acm.issue({ domains, token, tags }, signal);
   const last: { certificate: AcmCertificate | null } = { certificate: null };
   const timing = { everyMs: parts.pollMs, withinMs: challengeMs };
@@ -183,7 +183,7 @@ function refuseLabels(op: string, labels: Labels): void {
   if (wrong !== null) throw fault({ _tag: "Invalid", op, message: wrong });
 }
 
-const digestOf = (parts: readonly string[]): string =>
+const computeDigest = (parts: readonly string[]): string =>
   createHash("sha256").update(JSON.stringify(parts)).digest("hex").slice(0, 40);
 
 /** The first certificate is the one that is shown; those that follow lead from it to an authority. */
@@ -209,19 +209,19 @@ const hasWholeChallenge = (certificate: AcmCertificate): boolean =>
 
 function described(certificate: AcmCertificate, tags: Labels): ManagedCertificate {
   const { CertificateArn: ref, DomainName: first, SubjectAlternativeNames: domains, NotAfter: notAfter } = certificate;
-  const challenge = challengeOf(certificate);
+  const challenge = challengeRecords(certificate);
   return {
     ref,
     name: tags[nameTag] ?? first ?? ref,
     domains: domains ?? (first === undefined ? [] : [first]),
-    state: stateOf(certificate.Status),
+    state: toCertificateState(certificate.Status),
     notAfter: notAfter === undefined ? null : Math.round(notAfter * 1000),
     ...(challenge.length === 0 ? {} : { challenge }),
   };
 }
 
 /** A wildcard and its own domain share one record. */
-function challengeOf(certificate: AcmCertificate): readonly DnsRecord[] {
+function challengeRecords(certificate: AcmCertificate): readonly DnsRecord[] {
   const withoutDot = (name: string): string => name.replace(/\.$/, "");
   const records = recordsOf(certificate).map(({ Name, Type, Value }): [string, DnsRecord] => [
     Name,
@@ -230,7 +230,7 @@ function challengeOf(certificate: AcmCertificate): readonly DnsRecord[] {
   return [...new Map(records).values()];
 }
 
-function stateOf(status: string): CertificateState {
+function toCertificateState(status: string): CertificateState {
   if (status === "ISSUED") return "ready";
   return status === "PENDING_VALIDATION" ? "pending" : "failed";
 }

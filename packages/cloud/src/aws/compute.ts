@@ -21,7 +21,7 @@ import type {
 import type { Ec2, Ec2Instance, RunInstance } from "./ec2.ts";
 import { fault } from "./failure.ts";
 import type { Images } from "./images.ts";
-import { describeInstance, isOf, livingStates } from "./instance.ts";
+import { describeInstance, belongsToCluster, livingStates } from "./instance.ts";
 
 export interface AwsTimes {
   /** How long something just made may be unknown to a read, and how far filters lag. */
@@ -74,7 +74,7 @@ export const makeCompute = (parts: ComputeParts): Compute =>
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
   const { ec2, clock, times } = parts;
   const op = `ensure ${spec.name}`;
-  const request = requestOf(parts, spec, op);
+  const request = buildRunRequest(parts, spec, op);
   const timing = { everyMs: times.pollMs, withinMs: times.ensureMs };
   const settled = await pollUntil(clock, timing, signal, async () => {
     const found = await findInstance(parts, spec, op, signal);
@@ -98,7 +98,7 @@ async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSign
   return { instance: describeInstance(made), created: true };
 }
 
-function requestOf(parts: ComputeParts, spec: InstanceSpec, op: string): RunInstance {
+function buildRunRequest(parts: ComputeParts, spec: InstanceSpec, op: string): RunInstance {
   const invalid = (message: string): CloudFailure => fault({ _tag: "Invalid", op, message });
   if (spec.key.cluster !== parts.cluster) throw invalid(`this provider serves ${parts.cluster}, not ${spec.key.cluster}`);
   const wrong = cloudSpecFault(spec, userDataBytesMax);
@@ -165,7 +165,7 @@ async function known({ ec2 }: ComputeParts, op: string, id: InstanceId, signal: 
 /** For what changes it: somebody else's instance is not ours to touch. */
 async function own(parts: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Ec2Instance> {
   const instance = await known(parts, op, id, signal);
-  if (isOf(instance, parts.cluster)) return instance;
+  if (belongsToCluster(instance, parts.cluster)) return instance;
   const message = `${id} does not carry the labels of cluster ${parts.cluster}: it is not ours`;
   throw fault({ _tag: "Invalid", op: `${op} ${id}`, message });
 }

@@ -9,7 +9,7 @@ import { makeExpiring, type Fetched } from "../http/expiring.ts";
 import { credentialsFrom, fixedCredentials, type AwsCredentials, type CredentialSource } from "./credentials.ts";
 import { fault } from "./failure.ts";
 import { containerCredentials, instanceCredentials, isContainer, tokenIn, type MetadataParts } from "./instance-credentials.ts";
-import { loadProfiles, planOf, type Plan } from "./profiles.ts";
+import { loadProfiles, planCredentials, type Plan } from "./profiles.ts";
 import type { Sts } from "./sts.ts";
 
 export interface ChainParts {
@@ -55,7 +55,7 @@ const nothingFound = (last: string): string =>
 async function find(parts: ChainParts, signal: AbortSignal): Promise<Fetched<AwsCredentials>> {
   const { profile } = parts;
   const env = profile === null ? parts.metadata.env : { ...parts.metadata.env, AWS_PROFILE: profile };
-  const plan = planOf(await loadProfiles(env), env);
+  const plan = planCredentials(await loadProfiles(env), env);
   const isAfterWeb = plan === null || (plan.kind === "keys" && profile === null && Boolean(env["AWS_WEB_IDENTITY_TOKEN_FILE"]));
   if (!isAfterWeb) return follow(parts, plan, signal);
   const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: role, AWS_ROLE_SESSION_NAME: session = "aether" } = env;

@@ -17,11 +17,11 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, for what a role gave, AWS_SESSION_TOKEN. Null when they are not there. */
 export function credentialsFrom(env: Environment): AwsCredentials | null {
   const { AWS_ACCESS_KEY_ID: id = "", AWS_SECRET_ACCESS_KEY: secret = "", AWS_SESSION_TOKEN: token = "" } = env;
-  return keysOf(id, secret, token);
+  return toCredentials(id, secret, token);
 }
 
 /** Null without a key or its secret. */
-export function keysOf(accessKeyId = "", secret = "", token = ""): AwsCredentials | null {
+export function toCredentials(accessKeyId = "", secret = "", token = ""): AwsCredentials | null {
   if (accessKeyId === "" || secret === "") return null;
   return { accessKeyId, secretAccessKey: redact(secret), sessionToken: token === "" ? null : redact(token) };
 }

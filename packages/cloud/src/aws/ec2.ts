@@ -91,7 +91,7 @@ export function makeEc2(client: ApiClient, pageSize: number): Ec2 {
       const answer = await call("RunInstances", request.name, params, signal, { confidential: [userData, redact(text)] });
       const [only] = answer.items("instancesSet");
       if (only === undefined) throw protocol("RunInstances", "the answer holds no instance");
-      return instanceOf(only);
+      return parseInstance(only);
     },
     terminate: (id, signal) => done(call("TerminateInstances", id, byId(id), signal)),
     start: (id, signal) => done(call("StartInstances", id, byId(id), signal)),
@@ -192,14 +192,14 @@ async function allInstances(
   for (let pages = 1; ; pages += 1) {
     const page: Params = token === "" ? params : [...params, ["NextToken", token]];
     const answer = await call("DescribeInstances", ids.join(" "), page, signal);
-    for (const reservation of answer.items("reservationSet")) found.push(...reservation.items("instancesSet").map(instanceOf));
+    for (const reservation of answer.items("reservationSet")) found.push(...reservation.items("instancesSet").map(parseInstance));
     token = answer.textOf("nextToken");
     if (token === "") return found;
     if (pages >= pagesMax) throw protocol("DescribeInstances", `more than ${pagesMax} pages`);
   }
 }
 
-function instanceOf(item: XmlNode): Ec2Instance {
+function parseInstance(item: XmlNode): Ec2Instance {
   const id = item.textOf("instanceId");
   const state = item.child("instanceState")?.textOf("name") ?? "";
   const attachedAt = item.items("networkInterfaceSet")[0]?.child("attachment")?.textOf("attachTime") ?? "";

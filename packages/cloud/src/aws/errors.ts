@@ -86,7 +86,7 @@ interface Refusal {
 }
 
 /** The vendor's own words, in whichever of its forms they come; "" where there are none. */
-function refusalOf(response: HttpResponse): Refusal {
+function parseRefusal(response: HttpResponse): Refusal {
   const given = response.headers["x-amzn-requestid"] ?? "";
   const root = parseAnswer(response.body);
   if (root !== null) {
@@ -104,11 +104,11 @@ function refusalOf(response: HttpResponse): Refusal {
 }
 
 /** The vendor's word for what is wrong, "" where it says none. */
-export const refusalCode = (response: HttpResponse): string => refusalOf(response).code;
+export const refusalCode = (response: HttpResponse): string => parseRefusal(response).code;
 
 export function classifyAws(response: HttpResponse, now: number): Without<"provider" | "op"> {
   const { status } = response;
-  const { code, message, requestId } = refusalOf(response);
+  const { code, message, requestId } = parseRefusal(response);
   const context = {
     status,
     message: message ?? `HTTP ${status} without an explanation`,

@@ -14,7 +14,7 @@ import { sparseJsonReader } from "../http/json.ts";
 import type { RateLimiter, RateLimits } from "../http/rate-limiter.ts";
 import type { RetryPolicy } from "../http/retry.ts";
 import type { HttpResponse, Transport } from "../http/transport.ts";
-import { keysOf, type AwsCredentials, type Environment } from "./credentials.ts";
+import { toCredentials, type AwsCredentials, type Environment } from "./credentials.ts";
 import { fault } from "./failure.ts";
 
 export interface MetadataParts {
@@ -39,7 +39,7 @@ const Given = Schema.Struct({
 });
 const readGiven = sparseJsonReader(Given);
 
-function clientOf({ transport, clock, random, limiterOf }: MetadataParts, base: URL): ApiClient {
+function createClient({ transport, clock, random, limiterOf }: MetadataParts, base: URL): ApiClient {
   return makeApiClient({
     provider: "aws",
     base,
@@ -64,7 +64,7 @@ function classify({ status }: HttpResponse): Without<"provider" | "op"> {
 
 /** The role of the EC2 instance on which this runs: IMDSv2. NotFound when it has none. */
 export async function instanceCredentials(parts: MetadataParts, signal: AbortSignal): Promise<Fetched<AwsCredentials>> {
-  const client = clientOf(parts, metadataFrom("aws", parts.env, "http://169.254.169.254"));
+  const client = createClient(parts, metadataFrom("aws", parts.env, "http://169.254.169.254"));
   const token = await client.call(
     {
       op,
@@ -72,22 +72,22 @@ export async function instanceCredentials(parts: MetadataParts, signal: AbortSig
       path: "/latest/api/token",
       headers: { "x-aws-ec2-metadata-token-ttl-seconds": String(tokenSeconds) },
       idempotent: true,
-      read: textOf,
+      read: decodeBody,
     },
     signal,
   );
   const traits = { op, method: "GET", idempotent: true, confidential: [redact(token)] } as const;
   const headers = { "x-aws-ec2-metadata-token": token };
   const folder = "/latest/meta-data/iam/security-credentials/";
-  const roles = await client.call({ ...traits, path: folder, headers, read: textOf }, signal);
+  const roles = await client.call({ ...traits, path: folder, headers, read: decodeBody }, signal);
   const role = (roles.split("\n")[0] ?? "").trim();
   if (role === "") throw fault({ _tag: "NotFound", eventual: false, op, message: "this instance has no role" });
-  return sessionOf(
+  return parseSession(
     await client.call({ ...traits, path: `${folder}${encodeURIComponent(role)}`, headers, read: readGiven }, signal),
   );
 }
 
-const textOf = (response: HttpResponse): string => Buffer.from(response.body).toString("utf8");
+const decodeBody = (response: HttpResponse): string => Buffer.from(response.body).toString("utf8");
 
 /** Is this a container that is given a role? */
 export const isContainer = (env: Environment): boolean =>
@@ -98,8 +98,8 @@ export async function containerCredentials(parts: MetadataParts, signal: AbortSi
   const url = containerUrl(parts.env);
   const authorization = await containerToken(parts.env);
   const base = new URL(url.origin);
-  return sessionOf(
-    await clientOf(parts, base).call(
+  return parseSession(
+    await createClient(parts, base).call(
       {
         op,
         method: "GET",
@@ -152,8 +152,8 @@ export async function tokenIn(file: string): Promise<string> {
   }
 }
 
-function sessionOf(given: typeof Given.Type): Fetched<AwsCredentials> {
-  const value = keysOf(given.AccessKeyId, given.SecretAccessKey, given.Token);
+function parseSession(given: typeof Given.Type): Fetched<AwsCredentials> {
+  const value = toCredentials(given.AccessKeyId, given.SecretAccessKey, given.Token);
   const expiresAt = Date.parse(given.Expiration);
   if (value === null || Number.isNaN(expiresAt)) {
     throw fault({ _tag: "Protocol", op, message: "the metadata service gave credentials that are none" });

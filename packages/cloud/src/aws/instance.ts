@@ -14,7 +14,7 @@ export function describeInstance(instance: Ec2Instance): Instance {
   return {
     id: instance.id as InstanceId,
     name: tags[labelKeys.node] ?? hostname,
-    state: stateOf(instance),
+    state: toInstanceState(instance),
     rawState: instance.state,
     ...(instance.state === "stopped" && { power: instance.reason.includes("Hibernate") ? "suspended" : "off" }),
     address: host === "" || port === undefined ? "" : `${host}:${port}`,
@@ -28,7 +28,7 @@ export function describeInstance(instance: Ec2Instance): Instance {
   };
 }
 
-function stateOf({ state, reason }: Ec2Instance): InstanceState {
+function toInstanceState({ state, reason }: Ec2Instance): InstanceState {
   switch (state) {
     case "running":
       return "running";
@@ -46,4 +46,5 @@ function stateOf({ state, reason }: Ec2Instance): InstanceState {
 }
 
 /** Is it one that Aether made for this cluster? */
-export const isOf = (instance: Ec2Instance, cluster: string): boolean => carries(instance.labels, clusterLabels(cluster));
+export const belongsToCluster = (instance: Ec2Instance, cluster: string): boolean =>
+  carries(instance.labels, clusterLabels(cluster));

@@ -30,10 +30,12 @@ export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   return {
     drain: "native",
     targets: (lb) =>
-      asEffect(async (signal) => (await elb.targets((await groupOf(parts, lb, signal)).arn, signal)).map(describeTarget)),
+      asEffect(async (signal) =>
+        (await elb.targets((await fetchTargetGroup(parts, lb, signal)).arn, signal)).map(describeTarget),
+      ),
     register: (lb, instances) =>
       asEffect(async (signal) => {
-        const { arn } = await groupOf(parts, lb, signal);
+        const { arn } = await fetchTargetGroup(parts, lb, signal);
         const members = new Set(staying(await elb.targets(arn, signal)));
         await elb.register(
           arn,
@@ -47,7 +49,7 @@ export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   };
 }
 
-async function groupOf({ elb }: BalancerParts, lb: string, signal: AbortSignal): Promise<TargetGroup> {
+async function fetchTargetGroup({ elb }: BalancerParts, lb: string, signal: AbortSignal): Promise<TargetGroup> {
   const op = `target group ${lb}`;
   const group = await elb.group(lb, signal).catch((failure: unknown) => {
     if (failedAs(failure, "NotFound")) return null;
@@ -85,7 +87,7 @@ async function deregister(
   if (seconds > drainSecondsMax) {
     throw fault({ _tag: "Invalid", op, message: `a drain of ${seconds} s is longer than the vendor's ${drainSecondsMax} s` });
   }
-  const { arn } = await groupOf(parts, lb, signal);
+  const { arn } = await fetchTargetGroup(parts, lb, signal);
   const members = (await elb.targets(arn, signal)).filter(({ id }) => instances.has(id));
   if (members.length === 0) return;
   const before = await elb.drainSeconds(arn, signal);
@@ -107,7 +109,7 @@ async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desire
   const wrong = labelFault(owner);
   if (wrong !== null) throw fault({ _tag: "Invalid", op: `reconcile ${lb}`, message: wrong });
   const { elb, ec2 } = parts;
-  const { arn } = await groupOf(parts, lb, signal);
+  const { arn } = await fetchTargetGroup(parts, lb, signal);
   const members = staying(await elb.targets(arn, signal));
   const keep = new Set<string>(desired);
   const present = new Set(members);

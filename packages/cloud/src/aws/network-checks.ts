@@ -1,11 +1,11 @@
 /** What preflight says of subnets and security groups. */
 import { failedAs } from "../contract/failure.ts";
-import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
+import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, SecurityGroup, Subnet } from "./catalogue.ts";
 
 export interface Wanted {
-  readonly machines: readonly JudgedMachine[];
+  readonly machines: readonly PreflightMachine[];
   readonly count: number;
   readonly nodePort: number;
 }
@@ -80,21 +80,21 @@ function subnetCheck({ machines, count }: Wanted, subnets: readonly Subnet[], id
   const subnet = subnets.find((one) => one.id === id);
   const zone = machines.find(({ networks = [] }) => networks.includes(id))?.zone;
   const inZone = zone === undefined ? "" : ` --filters Name=availability-zone,Values=${zone}`;
-  const look = `[aws] subnets, as \`aws ec2 describe-subnets${inZone}\` shows them`;
-  if (subnet === undefined) return refused(check, `there is no subnet ${id}`, look);
+  const poll = `[aws] subnets, as \`aws ec2 describe-subnets${inZone}\` shows them`;
+  if (subnet === undefined) return refused(check, `there is no subnet ${id}`, poll);
   if (zone !== undefined && subnet.zone !== zone) {
     const zones = distinct(machines, (machine) => machine.zone);
     const right = zones.flatMap((one) => subnets.find((other) => other.zone === one)?.id ?? []);
-    const hint = right.length === zones.length ? `[aws] subnets = [${right.map((one) => `"${one}"`).join(", ")}]` : look;
+    const hint = right.length === zones.length ? `[aws] subnets = [${right.map((one) => `"${one}"`).join(", ")}]` : poll;
     return refused(check, `${id} is in ${subnet.zone}, not in ${zone}`, hint);
   }
   if (subnet.freeAddresses > 0) return passed(check, `${id} with ${subnet.freeAddresses} free addresses`);
   const isRoomElsewhere = subnets.reduce((sum, one) => sum + one.freeAddresses, 0) >= count;
   const detail = `${id} has no free address`;
-  return isRoomElsewhere ? warned(check, detail, "nodes that begin there get another place") : refused(check, detail, look);
+  return isRoomElsewhere ? warned(check, detail, "nodes that begin there get another place") : refused(check, detail, poll);
 }
 
-/** The groups that the machines get must let whoever makes the cluster reach them: enrolment comes from there. */
+/** The groups that the machines get must let whoever makes the cluster reach them: enrollment comes from there. */
 async function groupChecks(
   catalogue: Catalogue,
   { machines, nodePort }: Wanted,
@@ -115,9 +115,9 @@ async function groupChecks(
   const isOpen = groups.some((group) => lets(group, nodePort));
   return ids.map((id) => {
     const group = groups.find((one) => one.id === id);
-    const look = `[aws] security_groups, as \`aws ec2 describe-security-groups --filters Name=vpc-id,Values=${vpc}\` shows them`;
-    if (group === undefined) return refused(check, `there is no security group ${id}`, look);
-    if (group.vpc !== vpc) return refused(check, `${id} belongs to ${group.vpc}, and the machines are in ${vpc}`, look);
+    const poll = `[aws] security_groups, as \`aws ec2 describe-security-groups --filters Name=vpc-id,Values=${vpc}\` shows them`;
+    if (group === undefined) return refused(check, `there is no security group ${id}`, poll);
+    if (group.vpc !== vpc) return refused(check, `${id} belongs to ${group.vpc}, and the machines are in ${vpc}`, poll);
     if (isOpen) return passed(check, id);
     const open = `aws ec2 authorize-security-group-ingress --group-id ${id} --protocol tcp --port ${nodePort} --cidr ADDRESS/32`;
     return warned(check, `${id} lets no address in on port ${nodePort}: this command does not reach the nodes`, open);

@@ -2,7 +2,7 @@
 import { failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
+import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, InstanceType } from "./catalogue.ts";
 import type { Images } from "./images.ts";
@@ -15,7 +15,7 @@ export interface OfferParts {
 
 export interface Wanted {
   readonly region: string;
-  readonly machines: readonly JudgedMachine[];
+  readonly machines: readonly PreflightMachine[];
 }
 
 export async function offerChecks(parts: OfferParts, wanted: Wanted, signal: AbortSignal): Promise<readonly PreflightCheck[]> {
@@ -38,7 +38,7 @@ type Offered = ReadonlyMap<string, readonly string[]>;
 const listed = (names: readonly string[]): string => `[${names.map((name) => `"${name}"`).join(", ")}]`;
 
 /** A zone that no size is offered in is none of the region, or of no use. */
-function zoneChecks(machines: readonly JudgedMachine[], offered: Offered): readonly PreflightCheck[] {
+function zoneChecks(machines: readonly PreflightMachine[], offered: Offered): readonly PreflightCheck[] {
   const check = "the zone";
   const all = [...new Set([...offered.values()].flat())].toSorted();
   const zones = distinct(machines, ({ zone }) => zone);

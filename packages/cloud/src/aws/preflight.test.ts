@@ -1,12 +1,12 @@
 import { runPromise } from "effect/Effect";
 import { afterEach, describe, expect, it } from "vitest";
-import type { JudgedMachine } from "../contract/preflight.ts";
+import type { PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { deprecatedDebian } from "../testing/aws/catalogue.ts";
 import { fakeDefaults } from "../testing/aws/fake.ts";
 import { makeAwsWorld, type AwsWorld } from "../testing/aws/world.ts";
 
-const machine: JudgedMachine = {
+const machine: PreflightMachine = {
   size: "t4g.small",
   image: "ami-0123456789abcdef0",
   publicIp: true,
@@ -26,14 +26,14 @@ describe("preflight on AWS", () => {
     await world.close();
     open();
   });
-  const checksOf = (machines: readonly Partial<JudgedMachine>[], more: object = {}): Promise<readonly PreflightCheck[]> => {
+  const checksOf = (machines: readonly Partial<PreflightMachine>[], more: object = {}): Promise<readonly PreflightCheck[]> => {
     const all = machines.map((one) => ({ ...machine, ...one }));
     return runPromise(world.client(undefined, { machine: all[0] ?? machine, machines: all, ...more }).preflight);
   };
   /** All but what is well. */
-  const troubles = async (machines: readonly Partial<JudgedMachine>[], more?: object) =>
+  const troubles = async (machines: readonly Partial<PreflightMachine>[], more?: object) =>
     (await checksOf(machines, more)).filter(({ verdict }) => verdict !== "ok");
-  const told = async (machines: readonly Partial<JudgedMachine>[], more?: object) =>
+  const told = async (machines: readonly Partial<PreflightMachine>[], more?: object) =>
     (await troubles(machines, more)).map(({ check, verdict, detail }) => `${check} ${verdict}: ${detail}`);
 
   it("says who calls, whether the clocks agree, and what each zone has", async () => {

@@ -1,7 +1,7 @@
 /** Could every instance that a cluster may ask for be made with these credentials: by a dry run that the vendor offers, and by its lists. */
 import { CloudFailure, failedAs } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
-import { passed, refused, type JudgedMachine, type PreflightRequest } from "../contract/preflight.ts";
+import { passed, refused, type PreflightMachine, type PreflightRequest } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { makeCatalogue } from "./catalogue.ts";
 import type { Ec2, RunInstance } from "./ec2.ts";
@@ -28,9 +28,9 @@ const policyHint = "docs/guides/providers/aws.md has the policy";
 export async function preflight(
   parts: PreflightParts,
   region: string,
-  machine: JudgedMachine,
+  machine: PreflightMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<JudgedMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<PreflightMachine>> = {},
 ): Promise<readonly PreflightCheck[]> {
   const { ec2, images, sts, clock, account } = parts;
   const catalogue = makeCatalogue(ec2.client);
@@ -47,7 +47,7 @@ export async function preflight(
   const [create, offers, networks] = await Promise.all([
     ec2
       .dryRun(dryRunRequest(machine, ami ?? machine.image), signal)
-      .then(() => ({ kind: "unfit", words: "the dry run was carried out" }) as const, outcomeOf),
+      .then(() => ({ kind: "unfit", words: "the dry run was carried out" }) as const, classifyFailure),
     asked("the instance type", () => offerChecks({ ...parts, catalogue }, judged, signal)),
     asked("the network", () => networkChecks(catalogue, judged, signal)),
   ]);
@@ -85,7 +85,7 @@ function skewCheck({ theirTime }: Caller, now: number): PreflightCheck {
   return refused(check, detail, "set this computer's clock: signatures are refused");
 }
 
-const dryRunRequest = (machine: JudgedMachine, image: string): RunInstance => ({
+const dryRunRequest = (machine: PreflightMachine, image: string): RunInstance => ({
   token: "preflight",
   size: machine.size,
   image,
@@ -118,7 +118,7 @@ interface Outcome {
   readonly words: string;
 }
 
-function outcomeOf(failure: unknown): Outcome {
+function classifyFailure(failure: unknown): Outcome {
   if (!(failure instanceof CloudFailure)) throw failure;
   const { _tag: tag, code = "", message } = failure.error;
   if (tag === "Transient" || tag === "Throttled") throw failure;

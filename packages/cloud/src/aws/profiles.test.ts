@@ -5,7 +5,7 @@ import { value as reveal } from "effect/Redacted";
 import { afterAll, describe, expect, it } from "vitest";
 import { CloudFailure } from "../contract/failure.ts";
 import { parseIni } from "./ini.ts";
-import { loadProfiles, planOf, type Plan } from "./profiles.ts";
+import { loadProfiles, planCredentials, type Plan } from "./profiles.ts";
 
 const keys = (name: string): string => `aws_access_key_id = AK-${name}\naws_secret_access_key = secret-${name}\n`;
 const role = "role_arn = arn:aws:iam::1:role/x\n";
@@ -28,7 +28,7 @@ function shownPlan(plan: Plan | null): string {
 }
 
 const plan = (text: string, profile?: string): Plan | null =>
-  planOf({ files: ["config"], sections: parseIni(text) }, profile === undefined ? {} : { AWS_PROFILE: profile });
+  planCredentials({ files: ["config"], sections: parseIni(text) }, profile === undefined ? {} : { AWS_PROFILE: profile });
 
 function refusal(text: string, profile: string): string {
   try {
@@ -116,7 +116,7 @@ describe("the profiles of a computer", () => {
   it("stand in two files, of which the one for credentials has the last word", async () => {
     const { sections } = await loadProfiles(env);
     expect([...sections.keys()]).toEqual(["default", "ops"]);
-    const found = planOf({ files: [], sections }, { AWS_PROFILE: "ops" });
+    const found = planCredentials({ files: [], sections }, { AWS_PROFILE: "ops" });
     if (found?.kind !== "keys") throw new Error("the profile has keys");
     expect(reveal(found.credentials.secretAccessKey)).toBe("secret-new");
   });

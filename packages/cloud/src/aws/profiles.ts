@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { CloudFailure } from "../contract/failure.ts";
-import { keysOf, type AwsCredentials, type Environment } from "./credentials.ts";
+import { toCredentials, type AwsCredentials, type Environment } from "./credentials.ts";
 import { fault } from "./failure.ts";
 import { parseIni, type Section } from "./ini.ts";
 import type { RoleRequest } from "./sts.ts";
@@ -33,15 +33,16 @@ export async function loadProfiles(env: Environment): Promise<Profiles> {
   const config = env["AWS_CONFIG_FILE"] || join(home, "config");
   const shared = env["AWS_SHARED_CREDENTIALS_FILE"] || join(home, "credentials");
   const sections = new Map<string, Section>();
-  for (const [name, section] of parseIni(await textOf(config))) {
+  for (const [name, section] of parseIni(await readProfileFile(config))) {
     const profile = name === "default" ? name : /^profile (.+)$/.exec(name)?.[1];
     if (profile !== undefined) sections.set(profile, { ...sections.get(profile), ...section });
   }
-  for (const [name, section] of parseIni(await textOf(shared))) sections.set(name, { ...sections.get(name), ...section });
+  for (const [name, section] of parseIni(await readProfileFile(shared)))
+    sections.set(name, { ...sections.get(name), ...section });
   return { files: [config, shared], sections };
 }
 
-async function textOf(file: string): Promise<string> {
+async function readProfileFile(file: string): Promise<string> {
   try {
     const text = await readFile(file, "utf8");
     if (text.length <= fileBytesMax) return text;
@@ -60,7 +61,7 @@ const refuse = (message: string): CloudFailure =>
  * What the chosen profile says, or null when there is none and none was asked for by name. Throws Auth, with what to do, for a
  * profile that is not there or that needs a program or a browser.
  */
-export function planOf({ sections, files }: Profiles, env: Environment): Plan | null {
+export function planCredentials({ sections, files }: Profiles, env: Environment): Plan | null {
   const name = profileName(env);
   const section = sections.get(name);
   if (section === undefined || Object.keys(section).length === 0) {
@@ -90,7 +91,7 @@ function planOfProfile(sections: Profiles["sections"], name: string, way: readon
   const section = sections.get(name);
   if (section === undefined) throw refuse(`profile ${way.at(-1) ?? name} leads to profile ${name}, which there is not`);
   if (way.length >= stepsMax) throw refuse(`the way ${[...way, name].join(" -> ")} of profiles is too long`);
-  const keys = keysOf(section["aws_access_key_id"], section["aws_secret_access_key"], section["aws_session_token"]);
+  const keys = toCredentials(section["aws_access_key_id"], section["aws_secret_access_key"], section["aws_session_token"]);
   // A profile may lead to itself: its role is assumed with its own keys.
   const isOwnSource = way.at(-1) === name;
   if (section["role_arn"] !== undefined && !isOwnSource) {

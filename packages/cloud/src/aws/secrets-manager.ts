@@ -60,7 +60,7 @@ export function makeSecretsManager(client: ApiClient): SecretsManager {
   return {
     get: async (id, version, signal) => {
       const chosen = version === null ? {} : { [versionId.test(version) ? "VersionId" : "VersionStage"]: version };
-      return storedOf(await call("GetSecretValue", id, { SecretId: id, ...chosen }, readValue, signal));
+      return toStoredSecret(await call("GetSecretValue", id, { SecretId: id, ...chosen }, readValue, signal));
     },
     batch: async (ids, signal) => {
       const found: StoredSecret[] = [];
@@ -69,7 +69,7 @@ export function makeSecretsManager(client: ApiClient): SecretsManager {
       for (let pages = 0; pages < pagesMax; pages += 1) {
         const body = { SecretIdList: ids, ...(token === undefined ? {} : { NextToken: token }) };
         const page: typeof Batch.Type = await call("BatchGetSecretValue", ids.join(" "), body, readBatch, signal);
-        found.push(...(page.SecretValues ?? []).map(storedOf));
+        found.push(...(page.SecretValues ?? []).map(toStoredSecret));
         for (const { SecretId: id = "", ErrorCode: code = "", Message: message = "" } of page.Errors ?? []) {
           refused.push({ id, code, message });
         }
@@ -81,13 +81,13 @@ export function makeSecretsManager(client: ApiClient): SecretsManager {
   };
 }
 
-function storedOf(value: typeof Value.Type): StoredSecret {
+function toStoredSecret(value: typeof Value.Type): StoredSecret {
   const { ARN: arn, Name: name, VersionId: version, SecretString: text, SecretBinary: bytes } = value;
-  const read = text ?? (bytes === undefined ? null : textOf(Buffer.from(bytes, "base64")));
+  const read = text ?? (bytes === undefined ? null : decodeUtf8(Buffer.from(bytes, "base64")));
   return { names: [name, arn], versionId: version, text: read === null ? null : redact(read) };
 }
 
-function textOf(bytes: Uint8Array): string | null {
+function decodeUtf8(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {

@@ -3,7 +3,7 @@ import { make as redact, value as reveal } from "effect/Redacted";
 import { asEffect, CloudFailure } from "../contract/failure.ts";
 import { inTurns } from "../contract/in-turns.ts";
 import type { CloudError, SecretRef, Secrets, SecretValue } from "../contract/provider.ts";
-import { fieldOf, secretPathGrammar } from "../secrets/secret-field.ts";
+import { extractField, secretPathGrammar } from "../secrets/secret-field.ts";
 import { meaningOfCode } from "./errors.ts";
 import { fault } from "./failure.ts";
 import { batchMax, type SecretsManager, type StoredSecret } from "./secrets-manager.ts";
@@ -43,9 +43,9 @@ async function resolveAll(
   const strange = refs.filter(({ path }) => !secretPathGrammar.test(path)).map(({ path }) => JSON.stringify(path));
   if (strange.length > 0) throw fault({ _tag: "Invalid", op, message: `no path of a secret: ${strange.join(", ")}` });
   const found = await readAll(manager, refs, signal);
-  const read = refs.map((ref) => valueOf(ref, found.get(keyOf(ref))));
+  const read = refs.map((ref) => extractValue(ref, found.get(keyOf(ref))));
   const missing = read.flatMap((one) => ("error" in one ? [one] : []));
-  if (missing.length > 0) throw new CloudFailure(worstOf(missing));
+  if (missing.length > 0) throw new CloudFailure(pickWorstError(missing));
   return read.flatMap((one) => ("error" in one ? [] : [one]));
 }
 
@@ -97,7 +97,7 @@ async function readBatch(manager: SecretsManager, paths: readonly string[], sign
   return result;
 }
 
-function valueOf(ref: SecretRef, secret: StoredSecret | Missing | undefined): SecretValue | Missing {
+function extractValue(ref: SecretRef, secret: StoredSecret | Missing | undefined): SecretValue | Missing {
   const missing = (error: Parameters<typeof fault>[0], text: string): Missing => ({ error: fault(error).error, text });
   const name = keyOf(ref);
   if (secret === undefined) {
@@ -111,14 +111,14 @@ function valueOf(ref: SecretRef, secret: StoredSecret | Missing | undefined): Se
   }
   const version = secret.versionId;
   if (ref.field === undefined) return { value: secret.text, version };
-  const value = fieldOf(reveal(secret.text), ref.field);
+  const value = extractField(reveal(secret.text), ref.field);
   if (value !== null) return { value: redact(value), version };
   const message = `${name}#${ref.field}: it is no JSON with that field`;
   return missing({ _tag: "NotFound", eventual: false, op, message }, message);
 }
 
 /** One failure for all: a missing permission or a broken answer first, for it may be the reason of the others. */
-function worstOf(missing: readonly Missing[]): CloudError {
+function pickWorstError(missing: readonly Missing[]): CloudError {
   const order: readonly CloudError["_tag"][] = ["Protocol", "Auth", "Transient", "Throttled", "Invalid", "NotFound"];
   const [first] = missing.toSorted((a, b) => order.indexOf(a.error._tag) - order.indexOf(b.error._tag));
   if (first === undefined) throw new Error("nothing is missing");

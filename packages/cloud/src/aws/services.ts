@@ -50,7 +50,7 @@ export function makeServices(
   const key = profile === null ? env["AWS_ACCESS_KEY_ID"] : undefined;
   const account = credentials?.accessKeyId ?? key ?? `profile ${profile ?? profileName(env)}`;
   const { clock, random, transport } = seams;
-  const clientOf = (service: AwsServiceName, signer: Signer): ApiClient => {
+  const createClient = (service: AwsServiceName, signer: Signer): ApiClient => {
     const base = bases.get(service);
     if (base === undefined) throw new Error(`no address of ${service}`);
     return makeApiClient({
@@ -67,11 +67,11 @@ export function makeServices(
     });
   };
   const stsWith = (source: CredentialSource | null): Sts =>
-    makeSts(clientOf("sts", source === null ? unsigned : sigV4Signer(source, region, "sts", clock)));
+    makeSts(createClient("sts", source === null ? unsigned : sigV4Signer(source, region, "sts", clock)));
   const metadata = { env, clock, random, limiterOf: seams.limiterOf, transport: seams.metadataTransport ?? transport };
   const source = credentials === null ? credentialChain({ metadata, stsWith, profile }) : fixedCredentials(credentials);
   return {
-    client: (service) => clientOf(service, sigV4Signer(source, region, service, clock)),
+    client: (service) => createClient(service, sigV4Signer(source, region, service, clock)),
     sts: stsWith(source),
   };
 }

@@ -91,10 +91,10 @@ class Sha256 {
   constructor(secret?: string | ArrayBuffer | ArrayBufferView) {
     if (secret === undefined) this.#hash = createHash("sha256");
     // As a key object: node looks three times as long at bytes.
-    else this.#hash = createHmac("sha256", createSecretKey(bytesOf(secret)));
+    else this.#hash = createHmac("sha256", createSecretKey(toBytes(secret)));
   }
   update(data: string | ArrayBuffer | ArrayBufferView): void {
-    this.#hash.update(bytesOf(data));
+    this.#hash.update(toBytes(data));
   }
   digest(): Promise<Uint8Array> {
     return Promise.resolve(this.#hash.digest());
@@ -104,7 +104,7 @@ class Sha256 {
   }
 }
 
-function bytesOf(data: string | ArrayBuffer | ArrayBufferView): Uint8Array {
+function toBytes(data: string | ArrayBuffer | ArrayBufferView): Uint8Array {
   if (typeof data === "string") return Buffer.from(data);
   return ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength) : new Uint8Array(data);
 }

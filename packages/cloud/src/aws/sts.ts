@@ -46,12 +46,12 @@ export function makeSts(client: ApiClient): Sts {
     },
     assumeRole: async (request, signal) => {
       const external: Params = request.externalId === null ? [] : [["ExternalId", request.externalId]];
-      return sessionOf("AssumeRole", await call("AssumeRole", request.role, [...roleParams(request), ...external], signal));
+      return parseSession("AssumeRole", await call("AssumeRole", request.role, [...roleParams(request), ...external], signal));
     },
     assumeRoleWithToken: async (request, token, signal) => {
       const params: Params = [...roleParams(request), ["WebIdentityToken", reveal(token)]];
       const answer = await call("AssumeRoleWithWebIdentity", request.role, params, signal, { confidential: [token] });
-      return sessionOf("AssumeRoleWithWebIdentity", answer);
+      return parseSession("AssumeRoleWithWebIdentity", answer);
     },
   };
 }
@@ -62,7 +62,7 @@ const roleParams = ({ role, session, seconds }: RoleRequest): Params => [
   ...(seconds === null ? [] : [["DurationSeconds", String(seconds)] as const]),
 ];
 
-function sessionOf(op: string, answer: XmlNode): Fetched<AwsCredentials> {
+function parseSession(op: string, answer: XmlNode): Fetched<AwsCredentials> {
   const given = answer.child("Credentials");
   const [id, secret, token] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map((name) => given?.textOf(name) ?? "");
   const expiresAt = Date.parse(given?.textOf("Expiration") ?? "");

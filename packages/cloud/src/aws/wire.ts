@@ -35,12 +35,12 @@ export function formCaller(client: ApiClient, dialect: "ec2" | "query", version:
         method: "POST",
         path: "/",
         headers: { accept: "text/xml" },
-        body: { type: "application/x-www-form-urlencoded; charset=utf-8", bytes: formOf(action, version, params) },
+        body: { type: "application/x-www-form-urlencoded; charset=utf-8", bytes: encodeForm(action, version, params) },
         idempotent: traits.idempotent ?? true,
         ...(traits.confidential === undefined ? {} : { confidential: traits.confidential }),
         read: (response, reading) => {
           traits.observe?.(response);
-          const root = rootOf(`${action}Response`, response, reading);
+          const root = parseRoot(`${action}Response`, response, reading);
           if (dialect === "ec2") return root;
           const result = root.child(`${action}Result`);
           if (result === null) throw reading.misshapen(`the answer holds no ${action}Result`);
@@ -52,14 +52,14 @@ export function formCaller(client: ApiClient, dialect: "ec2" | "query", version:
 }
 
 /** RFC 3986 percent-encoding, space as %20: the exact bytes that are signed. */
-function formOf(action: string, version: string, params: Params): Uint8Array {
+function encodeForm(action: string, version: string, params: Params): Uint8Array {
   const encode = (text: string): string =>
     encodeURIComponent(text).replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
   const all: Params = [["Action", action], ["Version", version], ...params];
   return Buffer.from(all.map(([key, value]) => `${encode(key)}=${encode(value)}`).join("&"));
 }
 
-function rootOf(name: string, response: HttpResponse, reading: Reading): XmlNode {
+function parseRoot(name: string, response: HttpResponse, reading: Reading): XmlNode {
   const root = parseAnswer(response.body);
   if (root === null) throw reading.cut(`the answer is no XML (${response.body.length} bytes)`);
   if (root.name !== name) throw reading.misshapen(`the answer is a ${root.name}, not a ${name}`);

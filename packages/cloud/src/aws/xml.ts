@@ -28,7 +28,7 @@ export function parseAnswer(bytes: Uint8Array): XmlNode | null {
   if (/<!DOCTYPE/i.test(text)) return null;
   try {
     const { root } = parseXml(text);
-    return root === null || depthOf(root, 0) > depthMax ? null : nodeOf(root);
+    return root === null || depthOf(root, 0) > depthMax ? null : toXmlNode(root);
   } catch {
     return null;
   }
@@ -40,15 +40,15 @@ const elementsIn = (element: XmlElement): readonly XmlElement[] =>
 const depthOf = (element: XmlElement, depth: number): number =>
   depth > depthMax ? depth : Math.max(depth, ...elementsIn(element).map((child) => depthOf(child, depth + 1)));
 
-function nodeOf(element: XmlElement): XmlNode {
+function toXmlNode(element: XmlElement): XmlNode {
   const children = elementsIn(element);
   const child = (name: string): XmlNode | null => {
     const found = children.find((one) => one.name === name);
-    return found === undefined ? null : nodeOf(found);
+    return found === undefined ? null : toXmlNode(found);
   };
   const list = (name: string, item: string): readonly XmlNode[] => {
     const found = children.find((one) => one.name === name);
-    return found === undefined ? [] : elementsIn(found).flatMap((one) => (one.name === item ? [nodeOf(one)] : []));
+    return found === undefined ? [] : elementsIn(found).flatMap((one) => (one.name === item ? [toXmlNode(one)] : []));
   };
   return {
     name: element.name,

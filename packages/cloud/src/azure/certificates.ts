@@ -36,13 +36,13 @@ export function makeCertificates(vault: Vault, issuer: string): Certificates {
       asEffect(async (signal) => {
         const op = `import certificate ${name}`;
         refuse(op, name, labels);
-        const leaf = leafOf(chain, op);
+        const leaf = encodeLeaf(chain, op);
         const isSame = (_: ManagedCertificate, stored: VaultCertificate | null): boolean => stored?.cer === leaf;
         return once(vault, name, labels, op, () => vault.importPem(name, chain, key, labels, signal), isSame, signal);
       }),
     get: (ref) =>
       asEffect(async (signal) => {
-        const found = vaultNameGrammar.test(ref) ? await look(vault, ref, signal) : null;
+        const found = vaultNameGrammar.test(ref) ? await fetchCertificate(vault, ref, signal) : null;
         if (found !== null) return found.shown;
         throw fault({ _tag: "NotFound", eventual: false, op: `certificate ${ref}`, message: `there is no certificate ${ref}` });
       }),
@@ -55,7 +55,7 @@ export function makeCertificates(vault: Vault, issuer: string): Certificates {
           mine.map(
             ({ name }) =>
               () =>
-                look(vault, name, signal),
+                fetchCertificate(vault, name, signal),
           ),
           atOnce,
         );
@@ -87,7 +87,7 @@ async function once(
     const message = `there is a certificate ${name} with another content or other labels; give the new one another name`;
     throw fault({ _tag: "Conflict", kind: "exists", op, message });
   };
-  const known = await look(vault, name, signal);
+  const known = await fetchCertificate(vault, name, signal);
   if (known !== null) return adopt(known);
   try {
     await make();
@@ -98,11 +98,11 @@ async function once(
       throw new CloudFailure({ ...failure.error, message });
     }
     const isTold = failedAs(failure, "Conflict") || failedAs(failure, "Transient");
-    const now = isTold ? await look(vault, name, signal) : null;
+    const now = isTold ? await fetchCertificate(vault, name, signal) : null;
     if (now === null) throw failure;
     return adopt(now);
   }
-  const made = await look(vault, name, signal);
+  const made = await fetchCertificate(vault, name, signal);
   if (made !== null) return adopt(made);
   throw fault({ _tag: "NotFound", eventual: true, op, message: `certificate ${name} was made and is not shown yet` });
 }
@@ -114,7 +114,7 @@ interface Seen {
 }
 
 /** One that is being made for the first time may be shown only by its making. */
-async function look(vault: Vault, name: string, signal: AbortSignal): Promise<Seen | null> {
+async function fetchCertificate(vault: Vault, name: string, signal: AbortSignal): Promise<Seen | null> {
   const stored = await vault.certificate(name, signal).catch(absentAsNull);
   const cer = stored?.cer ?? null;
   if (stored !== null && cer !== null) {
@@ -135,7 +135,7 @@ async function look(vault: Vault, name: string, signal: AbortSignal): Promise<Se
 }
 
 /** What the vault would show of it: DER as base64. */
-function leafOf(chain: string, op: string): string {
+function encodeLeaf(chain: string, op: string): string {
   try {
     return new X509Certificate(chain).raw.toString("base64");
   } catch {
@@ -145,7 +145,7 @@ function leafOf(chain: string, op: string): string {
 
 /** Only what says that Aether manages it. */
 async function remove(vault: Vault, ref: string, signal: AbortSignal): Promise<"deleted" | "absent"> {
-  const found = vaultNameGrammar.test(ref) ? await look(vault, ref, signal) : null;
+  const found = vaultNameGrammar.test(ref) ? await fetchCertificate(vault, ref, signal) : null;
   if (found === null) return "absent";
   if (found.tags[labelKeys.managed] !== "true") {
     const message = `certificate ${ref} does not carry our labels: it is not ours`;

@@ -5,8 +5,8 @@ import { ignoreBody, sparseJsonReader } from "../http/json.ts";
 import type { Labels } from "../contract/provider.ts";
 import { nothing, type Rest, type Pending } from "./rest.ts";
 import type { CreateMachine } from "./create-body.ts";
-import { CardShape, MachineShape, MachineStatusShape, PublicAddressShape, TagsShape } from "./shapes.ts";
-import type { Card, Machine } from "./shapes.ts";
+import { NicShape, MachineShape, MachineStatusShape, PublicAddressShape, TagsShape } from "./shapes.ts";
+import type { Nic, Machine } from "./shapes.ts";
 
 /** Pinned: what the vendor answers to one version stays as it is. */
 export const versions = {
@@ -38,16 +38,16 @@ export interface ComputeApi {
   /** All tags that it has then. The vendor merges by itself; removing wants the values too. */
   readonly changeTags: (id: string, operation: "Merge" | "Delete", tags: Labels, signal: AbortSignal) => Promise<Labels>;
   /** With its public addresses. */
-  readonly card: (id: string, signal: AbortSignal) => Promise<Card>;
+  readonly card: (id: string, signal: AbortSignal) => Promise<Nic>;
   /** All of the resource group, each with the ids of its public addresses. */
-  readonly cards: (signal: AbortSignal) => Promise<readonly Card[]>;
+  readonly cards: (signal: AbortSignal) => Promise<readonly Nic[]>;
   readonly publicAddresses: (signal: AbortSignal) => Promise<readonly (typeof PublicAddressShape.Type)[]>;
   /** Is there a thing of this id: a card, a disk, a public address? */
   readonly isThere: (id: string, signal: AbortSignal) => Promise<boolean>;
 }
 
 const readMachine = sparseJsonReader(MachineShape);
-const readCard = sparseJsonReader(CardShape);
+const readNic = sparseJsonReader(NicShape);
 const readTags = sparseJsonReader(TagsShape);
 
 export function makeComputeApi(rest: Rest, subscription: string, resourceGroup: string): ComputeApi {
@@ -95,11 +95,11 @@ export function makeComputeApi(rest: Rest, subscription: string, resourceGroup: 
       return (await rest.change({ ...call, body, idempotent: true, read: readTags }, signal)).value.properties.tags ?? {};
     },
     card: (id, signal) =>
-      rest.read(`read network card ${id.split("/").at(-1) ?? id}`, id, versions.network, readCard, signal, [
+      rest.read(`read network card ${id.split("/").at(-1) ?? id}`, id, versions.network, readNic, signal, [
         ["$expand", "ipConfigurations/publicIPAddress"],
       ]),
     cards: (signal) =>
-      rest.list("list network cards", `${group}/Microsoft.Network/networkInterfaces`, versions.network, CardShape, signal),
+      rest.list("list network cards", `${group}/Microsoft.Network/networkInterfaces`, versions.network, NicShape, signal),
     publicAddresses: (signal) =>
       rest.list("list addresses", `${group}/Microsoft.Network/publicIPAddresses`, versions.network, PublicAddressShape, signal),
     isThere: async (id, signal) => {

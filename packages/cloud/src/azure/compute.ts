@@ -11,10 +11,10 @@ import type { Rest } from "./rest.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { createBody, type CreateMachine, type Place } from "./create-body.ts";
 import { fault } from "./failure.ts";
-import { configurationsOf, describeMachine, idParts, isDeleting, isFailed, isOf } from "./machine.ts";
+import { configurationsOf, describeMachine, idParts, isDeleting, isFailed, belongsToCluster } from "./machine.ts";
 import type { AzureTimes } from "./options.ts";
 import { powerMachine } from "./power.ts";
-import type { Card, Machine } from "./shapes.ts";
+import type { Nic, Machine } from "./shapes.ts";
 
 export interface ComputeParts {
   readonly place: Place;
@@ -31,7 +31,7 @@ export const makeCompute = (parts: ComputeParts): Compute =>
     list,
     remove,
     label,
-    get: async (op, id, signal) => shown(parts, await machineOf(parts, op, id, signal), signal),
+    get: async (op, id, signal) => shown(parts, await fetchMachine(parts, op, id, signal), signal),
     power: async (id, action, signal) => powerMachine(parts, await ownMachine(parts, action, id, signal), action, signal),
   });
 
@@ -99,7 +99,7 @@ async function clear(parts: ComputeParts, name: string, spec: InstanceSpec, sign
 /** What carries all labels. The list of the group has no states and that of states has no labels: they are put together. */
 async function list(parts: ComputeParts, selector: Labels, signal: AbortSignal): Promise<readonly Instance[]> {
   const { api } = parts;
-  const [machines, statuses, cards] = await Promise.all([
+  const [machines, statuses, nics] = await Promise.all([
     api.machines(signal),
     // Who may not see the whole subscription asks for each.
     api.statuses(signal).catch((failure: unknown) => {
@@ -109,12 +109,12 @@ async function list(parts: ComputeParts, selector: Labels, signal: AbortSignal):
     api.cards(signal),
   ]);
   const views = new Map(statuses.map(({ id, properties }) => [id.toLowerCase(), properties]));
-  const known = new Map(cards.map((card) => [card.id.toLowerCase(), card]));
+  const known = new Map(nics.map((nic) => [nic.id.toLowerCase(), nic]));
   const mine = machines.filter(({ tags = {} }) => carries(tags, selector));
   const hasPublic = mine.some((machine) =>
-    cardIds(machine).some((id) => {
-      const card = known.get(id.toLowerCase());
-      return card !== undefined && configurationsOf(card).some(({ publicIPAddress }) => publicIPAddress !== undefined);
+    nicIds(machine).some((id) => {
+      const nic = known.get(id.toLowerCase());
+      return nic !== undefined && configurationsOf(nic).some(({ publicIPAddress }) => publicIPAddress !== undefined);
     }),
   );
   const publicAddresses = hasPublic ? await api.publicAddresses(signal) : [];
@@ -124,14 +124,14 @@ async function list(parts: ComputeParts, selector: Labels, signal: AbortSignal):
     const view = views.get(machine.id.toLowerCase())?.instanceView;
     const seen = view === undefined ? await api.machine(machine.name, signal).catch(absentAsNull) : withView(machine, view);
     if (seen === null) continue;
-    const own = cardIds(seen).map((id) => known.get(id.toLowerCase()));
+    const own = nicIds(seen).map((id) => known.get(id.toLowerCase()));
     // One that was made just now is in one list and not yet in the other.
     if (own.includes(undefined)) found.push(await shown(parts, seen, signal));
     else
       found.push(
         describeMachine(
           seen,
-          own.flatMap((card) => card ?? []),
+          own.flatMap((nic) => nic ?? []),
           addresses,
         ),
       );
@@ -144,20 +144,20 @@ const withView = (machine: Machine, instanceView: NonNullable<Machine["propertie
   properties: { ...machine.properties, instanceView },
 });
 
-const cardIds = ({ properties }: Machine): readonly string[] =>
+const nicIds = ({ properties }: Machine): readonly string[] =>
   (properties.networkProfile?.networkInterfaces ?? []).map(({ id }) => id);
 
 /** Its cards, without those that are gone already. */
-async function cardsOf({ api }: ComputeParts, machine: Machine, signal: AbortSignal): Promise<readonly Card[]> {
-  const cards = await Promise.all(cardIds(machine).map((id) => api.card(id, signal).catch(absentAsNull)));
-  return cards.flatMap((card) => card ?? []);
+async function fetchNics({ api }: ComputeParts, machine: Machine, signal: AbortSignal): Promise<readonly Nic[]> {
+  const nics = await Promise.all(nicIds(machine).map((id) => api.card(id, signal).catch(absentAsNull)));
+  return nics.flatMap((nic) => nic ?? []);
 }
 
 const shown = async (parts: ComputeParts, machine: Machine, signal: AbortSignal): Promise<Instance> =>
-  describeMachine(machine, await cardsOf(parts, machine, signal), new Map());
+  describeMachine(machine, await fetchNics(parts, machine, signal), new Map());
 
 /** NotFound also when the name is another's by now. */
-async function machineOf({ api }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Machine> {
+async function fetchMachine({ api }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Machine> {
   const missing = fault({ _tag: "NotFound", eventual: false, op: `${op} ${id}`, message: `there is no instance ${id}` });
   const parts = idParts(id);
   if (parts === null) throw missing;
@@ -168,8 +168,8 @@ async function machineOf({ api }: ComputeParts, op: string, id: InstanceId, sign
 
 /** For what changes it: somebody else's machine is not ours to touch. */
 async function ownMachine(parts: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Machine> {
-  const machine = await machineOf(parts, op, id, signal);
-  if (isOf(machine, parts.place.cluster)) return machine;
+  const machine = await fetchMachine(parts, op, id, signal);
+  if (belongsToCluster(machine, parts.place.cluster)) return machine;
   const message = `virtual machine ${machine.name} does not carry the labels of cluster ${parts.place.cluster}: it is not ours`;
   throw fault({ _tag: "Invalid", op: `${op} ${id}`, message });
 }
@@ -186,13 +186,13 @@ async function dismantle(parts: ComputeParts, machine: Machine, signal: AbortSig
   const { api, rest, clock, times } = parts;
   const op = `delete ${machine.name}`;
   const disk = machine.properties.storageProfile?.osDisk?.managedDisk?.id;
-  const publicIds = (await cardsOf(parts, machine, signal))
+  const publicIds = (await fetchNics(parts, machine, signal))
     .flatMap(configurationsOf)
     .flatMap(({ publicIPAddress: address }) => address?.id ?? []);
   const pending = await api.delete(machine.name, signal).catch(absentAsNull);
   const end = await rest.finish(op, pending, times.deleteMs, signal);
   if (end !== null) throw fault({ ...end, op });
-  let left: readonly string[] = [machine.id, ...cardIds(machine), ...publicIds, ...(disk === undefined ? [] : [disk])];
+  let left: readonly string[] = [machine.id, ...nicIds(machine), ...publicIds, ...(disk === undefined ? [] : [disk])];
   const timing = { everyMs: times.pollMs, withinMs: times.deleteMs };
   const isGone = await pollUntil(clock, timing, signal, async () => {
     const there = await Promise.all(

@@ -73,7 +73,7 @@ export function createBody(
         adminUsername: place.adminUser,
         linuxConfiguration: login(place.adminUser, machine.sshKeys),
       },
-      networkProfile: { networkApiVersion: "2022-11-01", networkInterfaceConfigurations: [card(place, name, machine)] },
+      networkProfile: { networkApiVersion: "2022-11-01", networkInterfaceConfigurations: [nic(place, name, machine)] },
       ...(machine.placementGroup === undefined
         ? {}
         : {
@@ -131,7 +131,7 @@ function identityPart(place: Place, { identity }: MachineSpec): Pick<CreateMachi
   return { identity: { type: "UserAssigned", userAssignedIdentities: { [id]: {} } } };
 }
 
-function card(place: Place, name: string, { networks, firewalls, publicIp }: MachineSpec): object {
+function nic(place: Place, name: string, { networks, firewalls, publicIp }: MachineSpec): object {
   const [firewall] = firewalls;
   const address = {
     name: `${name}-ip`,

@@ -58,8 +58,8 @@ describe("Azure's edge", () => {
   });
 
   it("leaves a pool alone whose members have joined by their network cards, and says which way there is", async () => {
-    const card = "/subscriptions/s/resourceGroups/g/providers/Microsoft.Network/networkInterfaces/web/ipConfigurations/one";
-    const theirs = { name: "web-1", properties: { networkInterfaceIPConfiguration: { id: card } } };
+    const nic = "/subscriptions/s/resourceGroups/g/providers/Microsoft.Network/networkInterfaces/web/ipConfigurations/one";
+    const theirs = { name: "web-1", properties: { networkInterfaceIPConfiguration: { id: nic } } };
     const pool = world.fake.pools.add("edge", "web", [theirs]);
     const one = await made("n1");
     const error = await failure(edge.lbs.register("edge", [one.id]));

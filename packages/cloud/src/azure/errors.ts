@@ -49,11 +49,11 @@ export interface AzureError {
 }
 
 /** The codes of an error, the outermost first, at most 32 of them. */
-function codesOf(error: unknown, found: string[] = []): readonly string[] {
+function collectCodes(error: unknown, found: string[] = []): readonly string[] {
   if (typeof error !== "object" || error === null || found.length >= 32) return found;
   const { code, details, innererror } = error as AzureError;
   if (typeof code === "string" && code !== "") found.push(code);
-  for (const inner of [...(Array.isArray(details) ? (details as unknown[]) : []), innererror]) codesOf(inner, found);
+  for (const inner of [...(Array.isArray(details) ? (details as unknown[]) : []), innererror]) collectCodes(inner, found);
   return found;
 }
 
@@ -72,7 +72,7 @@ function meaningOfCodes(codes: readonly string[], message: string): Meaning | nu
 export function classifyAzure(response: HttpResponse, now: number): Classified {
   const { status, headers } = response;
   const error = (parseJson(response) as { readonly error?: AzureError } | null | undefined)?.error;
-  const codes = codesOf(error);
+  const codes = collectCodes(error);
   const message = typeof error?.message === "string" ? error.message : `HTTP ${status} without an explanation`;
   const requestId = headers["x-ms-request-id"] ?? headers["x-ms-correlation-request-id"];
   const code = codes.findLast((one) => meanings.has(one)) ?? codes[0];
@@ -96,7 +96,7 @@ function withRetryAfter(
 
 /** What the failure of an operation means that had been accepted. A word that is new says nothing of what is there now. */
 export function classifyOperation(error: AzureError | null | undefined, status: string): Classified {
-  const codes = codesOf(error);
+  const codes = collectCodes(error);
   const message = typeof error?.message === "string" ? error.message : `the operation ended as ${status} without an explanation`;
   const code = codes.findLast((one) => meanings.has(one)) ?? codes[0] ?? status;
   return { ...(meaningOfCodes(codes, message) ?? { _tag: "Transient", maybeApplied: true }), code, message };

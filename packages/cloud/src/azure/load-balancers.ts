@@ -34,7 +34,7 @@ export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
     targets: (lb) => asEffect((signal) => targets(parts, lb, signal)),
     register: (lb, instances) =>
       asEffect(async (signal) => {
-        await poolOf(parts, lb, signal);
+        await fetchPool(parts, lb, signal);
         await add(parts, lb, instances, signal);
       }),
     deregister: (lb, instances, drain) =>
@@ -58,7 +58,7 @@ const addressNameOf =
   };
 
 async function targets(parts: BalancerParts, lb: string, signal: AbortSignal): Promise<readonly LbTarget[]> {
-  const [pool, machines] = await Promise.all([poolOf(parts, lb, signal), parts.api.machines(signal)]);
+  const [pool, machines] = await Promise.all([fetchPool(parts, lb, signal), parts.api.machines(signal)]);
   const byName = new Map(machines.map((machine) => [addressNameOf(parts.cluster)(instanceId(machine)), instanceId(machine)]));
   return addressesOf(pool).flatMap(({ name, properties }) => {
     const instance = byName.get(name);
@@ -74,7 +74,7 @@ async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desire
   const wrong =
     labelFault(owner) ?? (owner[labelKeys.cluster] === parts.cluster ? null : `the owner must be cluster ${parts.cluster}`);
   if (wrong !== null) throw fault({ _tag: "Invalid", op, message: wrong });
-  const [pool, machines] = await Promise.all([poolOf(parts, lb, signal), parts.api.machines(signal)]);
+  const [pool, machines] = await Promise.all([fetchPool(parts, lb, signal), parts.api.machines(signal)]);
   const foreign = new Set(
     machines.filter(({ tags = {} }) => !carries(tags, owner)).map((machine) => addressNameOf(parts.cluster)(instanceId(machine))),
   );
@@ -92,8 +92,8 @@ async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desire
 }
 
 /** "lb/pool", or the name of a load balancer that has one pool only. */
-async function poolOf({ rest, group }: BalancerParts, lb: string, signal: AbortSignal): Promise<Pool> {
-  const { balancer, pool } = namesOf(lb);
+async function fetchPool({ rest, group }: BalancerParts, lb: string, signal: AbortSignal): Promise<Pool> {
+  const { balancer, pool } = parsePoolName(lb);
   const path = `${group}/providers/Microsoft.Network/loadBalancers/${balancer}/backendAddressPools`;
   const op = `read load balancer ${lb}`;
   if (pool !== null) return rest.read(op, `${path}/${pool}`, versions.network, sparseJsonReader(PoolShape), signal);
@@ -106,7 +106,7 @@ async function poolOf({ rest, group }: BalancerParts, lb: string, signal: AbortS
   throw fault({ _tag: "Invalid", op, message });
 }
 
-function namesOf(lb: string): { readonly balancer: string; readonly pool: string | null } {
+function parsePoolName(lb: string): { readonly balancer: string; readonly pool: string | null } {
   const [, balancer, pool] = /^(\w[\w.-]{0,79})(?:\/(\w[\w.-]{0,79}))?$/.exec(lb) ?? [];
   if (balancer !== undefined) return { balancer, pool: pool ?? null };
   throw fault({
@@ -120,7 +120,7 @@ const addressesOf = ({ properties }: Pool): readonly PoolAddress[] => properties
 
 async function add(parts: BalancerParts, lb: string, instances: readonly InstanceId[], signal: AbortSignal): Promise<void> {
   const wanted: PoolAddress[] = [];
-  for (const instance of new Set(instances)) wanted.push(await addressOf(parts, instance, signal));
+  for (const instance of new Set(instances)) wanted.push(await fetchAddress(parts, instance, signal));
   const names = new Set(wanted.map(({ name }) => name));
   await change(parts, lb, signal, (addresses) => {
     const known = new Map(addresses.map((address) => [address.name, address]));
@@ -130,7 +130,7 @@ async function add(parts: BalancerParts, lb: string, instances: readonly Instanc
 }
 
 /** Its private address, and the network in which that is one. */
-async function addressOf(parts: BalancerParts, instance: InstanceId, signal: AbortSignal): Promise<PoolAddress> {
+async function fetchAddress(parts: BalancerParts, instance: InstanceId, signal: AbortSignal): Promise<PoolAddress> {
   const name = addressNameOf(parts.cluster)(instance);
   const missing = fault({
     _tag: "NotFound",
@@ -140,9 +140,9 @@ async function addressOf(parts: BalancerParts, instance: InstanceId, signal: Abo
   });
   const machine: Machine = await parts.api.machine(idParts(instance)?.name ?? "", signal);
   if (instanceId(machine) !== instance) throw missing;
-  const [card] = machine.properties.networkProfile?.networkInterfaces ?? [];
-  if (card === undefined) throw missing;
-  const [first] = configurationsOf(await parts.api.card(card.id, signal));
+  const [nic] = machine.properties.networkProfile?.networkInterfaces ?? [];
+  if (nic === undefined) throw missing;
+  const [first] = configurationsOf(await parts.api.card(nic.id, signal));
   const network = first?.subnet?.id.replace(/\/subnets\/[^/]+$/i, "");
   if (first?.privateIPAddress === undefined || network === undefined) throw missing;
   return { name, properties: { ipAddress: first.privateIPAddress, virtualNetwork: { id: network }, adminState: "None" } };
@@ -183,16 +183,16 @@ async function change(
   const { rest, group } = parts;
   const op = `change load balancer ${lb}`;
   for (let tried = 1; ; tried += 1) {
-    const pool = await poolOf(parts, lb, signal);
+    const pool = await fetchPool(parts, lb, signal);
     const addresses = next(addressesOf(pool));
     if (addresses === null) return;
     if (addressesOf(pool).some(({ properties }) => properties?.networkInterfaceIPConfiguration !== undefined)) {
       const message =
         `pool ${pool.name} has members that joined by their network cards, and no pool has both kinds: ` +
-        `make one for the cluster, and name it as "${namesOf(lb).balancer}/POOL"`;
+        `make one for the cluster, and name it as "${parsePoolName(lb).balancer}/POOL"`;
       throw fault({ _tag: "Invalid", op, message });
     }
-    const path = `${group}/providers/Microsoft.Network/loadBalancers/${namesOf(lb).balancer}/backendAddressPools/${pool.name}`;
+    const path = `${group}/providers/Microsoft.Network/loadBalancers/${parsePoolName(lb).balancer}/backendAddressPools/${pool.name}`;
     const body = { properties: { ...pool.properties, loadBalancerBackendAddresses: addresses } };
     const call = { op, method: "PUT", path, version: versions.network, body, idempotent: true, read: nothing } as const;
     try {

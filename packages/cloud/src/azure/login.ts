@@ -44,7 +44,7 @@ export interface TokenClaims {
 }
 
 /** Read for people only: the vendor is the one who judges it. */
-export function claimsOf(tokens: Expiring<Redacted>): TokenClaims {
+export function readClaims(tokens: Expiring<Redacted>): TokenClaims {
   const [newest] = tokens.recent();
   const claims = newest === undefined ? null : claimsIn(reveal(newest));
   const text = (key: string): string | undefined => (typeof claims?.[key] === "string" ? claims[key] : undefined);
@@ -88,7 +88,7 @@ const readToken = sparseJsonReader(TokenShape);
 /** Whoever wants the token repeats; repeating here too would multiply. */
 const once = { ...defaultRetryPolicy, triesMax: 1 };
 
-function clientOf(parts: LoginParts, base: URL, signer: Signer): ApiClient {
+function createClient(parts: LoginParts, base: URL, signer: Signer): ApiClient {
   const { transport, clock, random } = parts;
   const limiter = parts.limiterOf(`azure ${base.origin} tokens`, rateLimits);
   return makeApiClient({
@@ -107,7 +107,7 @@ function clientOf(parts: LoginParts, base: URL, signer: Signer): ApiClient {
 
 function askMachine(parts: LoginParts, { client }: AzureCredentials & { kind: "managed" }, audience: Audience): Ask {
   const base = metadataFrom("azure", parts.env, "http://169.254.169.254");
-  const api = clientOf(parts, base, { confidential: [], sign: (request) => Promise.resolve(request) });
+  const api = createClient(parts, base, { confidential: [], sign: (request) => Promise.resolve(request) });
   const call: ApiCall<typeof TokenShape.Type> = {
     op: "ask the machine for its token",
     method: "GET",
@@ -135,7 +135,7 @@ function askDirectory(parts: LoginParts, credentials: PrincipalCredentials, audi
   const vendor = parts.env["AZURE_AUTHORITY_HOST"] || authority;
   const base = endpointsFrom("azure", parts.env, () => vendor).base("login");
   const path = `/${credentials.tenant}/oauth2/v2.0/token`;
-  const api = clientOf(parts, base, formSigner(parts, credentials, audience, `${vendor.replace(/\/+$/, "")}${path}`));
+  const api = createClient(parts, base, formSigner(parts, credentials, audience, `${vendor.replace(/\/+$/, "")}${path}`));
   const form = { type: "application/x-www-form-urlencoded", bytes: new Uint8Array() };
   return (signal) =>
     api.call({ op: "ask for a token", method: "POST", path, body: form, idempotent: true, read: readToken }, signal);
@@ -157,7 +157,7 @@ function formSigner(parts: LoginParts, credentials: PrincipalCredentials, audien
       });
       if (credentials.kind === "secret") form.set("client_secret", reveal(credentials.secret));
       else {
-        const assertion = await assertionOf(parts, credentials, tokenUrl, parts.clock.now() + skewMs);
+        const assertion = await createAssertion(parts, credentials, tokenUrl, parts.clock.now() + skewMs);
         assertions = [assertion];
         form.set("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
         form.set("client_assertion", reveal(assertion));
@@ -173,7 +173,7 @@ function formSigner(parts: LoginParts, credentials: PrincipalCredentials, audien
   };
 }
 
-async function assertionOf(
+async function createAssertion(
   { readText }: LoginParts,
   credentials: Exclude<PrincipalCredentials, { kind: "secret" }>,
   tokenUrl: string,
@@ -185,7 +185,7 @@ async function assertionOf(
     throw unreadable("cannot be read");
   });
   if (credentials.kind === "workload") return redact(text.trim());
-  const { key, thumbprint } = keyOf(text, credentials.password, unreadable);
+  const { key, thumbprint } = parseKey(text, credentials.password, unreadable);
   const { SignJWT } = await import("jose");
   const { client } = credentials;
   const signed = await new SignJWT({ jti: randomUUID() })
@@ -200,7 +200,7 @@ async function assertionOf(
   return redact(signed);
 }
 
-function keyOf(
+function parseKey(
   pem: string,
   password: Redacted | null,
   unreadable: (why: string) => CloudFailure,

@@ -2,15 +2,15 @@
 import { bookKeys, withoutBook } from "../contract/derivation.ts";
 import { carries, clusterLabels, labelKeys } from "../contract/labels.ts";
 import type { Instance, InstanceId, InstanceState } from "../contract/provider.ts";
-import type { Card, Machine } from "./shapes.ts";
+import type { Nic, Machine } from "./shapes.ts";
 
 /** Public addresses by the lower-case ids of their resources, where a card tells only the id. */
 export type PublicAddresses = ReadonlyMap<string, string>;
 
-export function describeMachine(machine: Machine, cards: readonly Card[], addresses: PublicAddresses): Instance {
+export function describeMachine(machine: Machine, nics: readonly Nic[], addresses: PublicAddresses): Instance {
   const { properties, tags = {} } = machine;
-  const privateIps = privateIpsOf(cards);
-  const publicIps = cards.flatMap(configurationsOf).flatMap(({ publicIPAddress: address }) => {
+  const privateIps = privateIpsOf(nics);
+  const publicIps = nics.flatMap(configurationsOf).flatMap(({ publicIPAddress: address }) => {
     const ip = address === undefined ? undefined : (address.properties?.ipAddress ?? addresses.get(address.id.toLowerCase()));
     return ip === undefined ? [] : [ip];
   });
@@ -19,7 +19,7 @@ export function describeMachine(machine: Machine, cards: readonly Card[], addres
   return {
     id: instanceId(machine),
     name: tags[labelKeys.node] ?? machine.name,
-    state: stateOf(machine),
+    state: toInstanceState(machine),
     rawState: `${properties.provisioningState} ${powerOf(machine) ?? ""}`.trim(),
     ...(isOff(machine) && { power: isHibernated(machine) ? "suspended" : "off" }),
     address: host === undefined || port === undefined ? "" : `${host.includes(":") ? `[${host}]` : host}:${port}`,
@@ -32,11 +32,11 @@ export function describeMachine(machine: Machine, cards: readonly Card[], addres
   };
 }
 
-export const configurationsOf = ({ properties }: Card) =>
+export const configurationsOf = ({ properties }: Nic) =>
   (properties.ipConfigurations ?? []).flatMap((one) => (one.properties === undefined ? [] : [one.properties]));
 
-export const privateIpsOf = (cards: readonly Card[]): readonly string[] =>
-  cards.flatMap(configurationsOf).flatMap(({ privateIPAddress: ip }) => (ip === undefined ? [] : [ip]));
+export const privateIpsOf = (nics: readonly Nic[]): readonly string[] =>
+  nics.flatMap(configurationsOf).flatMap(({ privateIPAddress: ip }) => (ip === undefined ? [] : [ip]));
 
 /** The vendor's word after "PowerState/", or null when it was not asked for or is not known yet. */
 function powerOf({ properties }: Machine): string | null {
@@ -48,7 +48,7 @@ function powerOf({ properties }: Machine): string | null {
  * We stop by giving the host back: `deallocated`. So `stopped`, which keeps the host and costs as much as running, is what ended by
  * itself, or was stopped halfway: doing it again finishes it.
  */
-function stateOf(machine: Machine): InstanceState {
+function toInstanceState(machine: Machine): InstanceState {
   const { provisioningState: made } = machine.properties;
   const power = powerOf(machine);
   if (made === "Deleting") return "deleting";
@@ -80,7 +80,7 @@ const isHibernated = ({ properties }: Machine): boolean =>
 export const isRunning = (machine: Machine): boolean => powerOf(machine) === "running";
 
 /** Is it one that Aether made for this cluster? */
-export const isOf = ({ tags = {} }: Machine, cluster: string): boolean => carries(tags, clusterLabels(cluster));
+export const belongsToCluster = ({ tags = {} }: Machine, cluster: string): boolean => carries(tags, clusterLabels(cluster));
 
 /** A name may be taken again; the number that the vendor gives with it is never given twice. */
 export const instanceId = ({ name, properties }: Machine): InstanceId =>

@@ -106,7 +106,7 @@ describe("Azure's published model", () => {
     path.reduce<unknown>((found, key) => (found as Record<string | number, unknown>)[key], node) as Node;
   const vm = /virtualMachines\/[^/]+$/;
   const pool = /backendAddressPools/;
-  const card = ["properties", "networkProfile", "networkInterfaceConfigurations", 0] as const;
+  const nic = ["properties", "networkProfile", "networkInterfaceConfigurations", 0] as const;
 
   it.each<[string, () => ModelRequest, string]>([
     [
@@ -117,12 +117,12 @@ describe("Azure's published model", () => {
     ["a field left out", put(vm, (body) => delete body["location"]), "body.location is missing"],
     [
       "a card without a name",
-      put(vm, (body) => delete at(body, ...card)["name"]),
+      put(vm, (body) => delete at(body, ...nic)["name"]),
       "networkInterfaceConfigurations[0].name is missing",
     ],
     [
       "a subnet where a card is wanted",
-      put(vm, (body) => (at(body, ...card, "properties")["subnet"] = { id: "x" })),
+      put(vm, (body) => (at(body, ...nic, "properties")["subnet"] = { id: "x" })),
       "networkInterfaceConfigurations[0].properties.subnet is not known",
     ],
     ["one zone for a list of them", put(vm, (body) => (body["zones"] = "2")), "body.zones is no array"],
@@ -133,7 +133,7 @@ describe("Azure's published model", () => {
       "body.properties.vmId is for the vendor",
     ],
     ["a null", put(vm, (body) => (at(body, "properties")["osProfile"] = null)), "body.properties.osProfile is null"],
-    ["a text for a truth", put(vm, (body) => (at(body, ...card, "properties")["primary"] = "true")), "primary is no boolean"],
+    ["a text for a truth", put(vm, (body) => (at(body, ...nic, "properties")["primary"] = "true")), "primary is no boolean"],
     ["a pool's etag in its body", put(pool, (body) => (body["etag"] = "x")), "body.etag is for the vendor"],
     ["an address without its properties", put(pool, (body) => (body["loadBalancerBackendAddresses"] = [])), "is not known"],
     [

@@ -50,7 +50,7 @@ const barredBy = ({ restrictions = [] }: Sku): string | null => {
 };
 
 /** Numbers of the zones in which this subscription may have the size. */
-const zonesOf = ({ restrictions = [], locationInfo = [] }: Sku): readonly string[] => {
+const allowedZones = ({ restrictions = [], locationInfo = [] }: Sku): readonly string[] => {
   const barred = restrictions.flatMap(({ type, restrictionInfo }) => (type === "Zone" ? (restrictionInfo?.zones ?? []) : []));
   return locationInfo.flatMap(({ zones = [] }) => zones).filter((zone) => !barred.includes(zone));
 };
@@ -58,7 +58,7 @@ const zonesOf = ({ restrictions = [], locationInfo = [] }: Sku): readonly string
 /** Is it sold in the zone as a cluster file names it? A zone that is the region leaves the choice to the vendor. */
 function isIn(sku: Sku, zone: string, region: string): boolean {
   const number = zoneNumber(zone, region);
-  return number === null || zonesOf(sku).includes(number);
+  return number === null || allowedZones(sku).includes(number);
 }
 
 /** Is it one of the region's, whoever may have what in it? */
@@ -84,7 +84,7 @@ function zoneCheck(
       : `[cloud] zones = [${numbers.map((one) => `"${one}"`).join(", ")}]`;
   if (!isZone(zone, region, all)) return refused(check, `${zone} is no zone of ${region}`, listed(numbersOf(all)));
   const number = zoneNumber(zone, region);
-  const selling = distinct(sold, zonesOf).toSorted();
+  const selling = distinct(sold, allowedZones).toSorted();
   // Where nothing is sold anywhere, the sizes are what is wrong.
   if (number === null || selling.length === 0 || selling.includes(number)) return passed(check, zone);
   return refused(check, `${zone} has none of ${sizes.join(", ")}`, listed(selling));
@@ -107,7 +107,7 @@ function sizeCheck(
     const fitting = all.filter(
       (one) => barredBy(one) === null && (zones.length === 0 || zones.some((zone) => isIn(one, zone, region))),
     );
-    const [nearest] = nearestOffers(offersOf(fitting, isForArm), wantedOf(size, sku));
+    const [nearest] = nearestOffers(listOffers(fitting, isForArm), estimateSize(size, sku));
     const why =
       sku === undefined
         ? `is not sold in ${region}`
@@ -139,13 +139,13 @@ const measuresOf = (sku: Sku) => ({
 
 const architectureOf = (sku: Sku): string => capability(sku, "CpuArchitectureType") ?? "x64";
 
-const offersOf = (skus: readonly Sku[], isForArm: boolean) =>
+const listOffers = (skus: readonly Sku[], isForArm: boolean) =>
   skus
     .filter((sku) => (architectureOf(sku) === "Arm64") === isForArm && Number(capability(sku, "GPUs") ?? "0") === 0)
     .flatMap((sku) => (sku.name === undefined ? [] : [{ name: sku.name, ...measuresOf(sku) }]));
 
 /** "Standard_E4s_v9" says how many processors it was to have, and by its letter how much memory; of other names nothing can be read. */
-function wantedOf(size: string, sku: Sku | undefined) {
+function estimateSize(size: string, sku: Sku | undefined) {
   if (sku !== undefined) return { name: size, ...measuresOf(sku) };
   const [, family = "", count] = /^Standard_([A-Z]+)(\d{1,3})/.exec(size) ?? [];
   if (count === undefined) return { name: "Standard_D2s_v" };
@@ -211,7 +211,7 @@ async function imageChecks(
     architectures.map(async (architecture) => {
       const misfit = skus
         .filter((sku) => architectureOf(sku) === architecture)
-        .map((sku) => misfitOf(found.value, sku))
+        .map((sku) => findIncompatibility(found.value, sku))
         .find((one) => one !== null);
       if (misfit === undefined || misfit === null) return passed(check, `${about}, for ${architecture}`);
       return refused(check, `${image} ${misfit}`, await imageHint(place, image, architecture === "Arm64", signal));
@@ -220,7 +220,7 @@ async function imageChecks(
 }
 
 /** What keeps a size from starting from the image, or null. What one of them does not tell is no reason. */
-function misfitOf({ properties = {} }: Image, sku: Sku): string | null {
+function findIncompatibility({ properties = {} }: Image, sku: Sku): string | null {
   const { architecture, hyperVGeneration: generation, features = [] } = properties;
   const size = sku.name ?? "";
   if (architecture !== undefined && architecture !== architectureOf(sku))

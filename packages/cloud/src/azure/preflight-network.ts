@@ -16,7 +16,7 @@ export async function networkChecks(place: Place, signal: AbortSignal): Promise<
   );
   const [own, found] = await Promise.all([
     Promise.all(groups.map(async (id) => ({ id, group: await asked(() => place.api.securityGroup(id, signal)) }))),
-    Promise.all(subnets.map((id) => subnetOf(place, id, signal))),
+    Promise.all(subnets.map((id) => fetchSubnet(place, id, signal))),
   ]);
   const there = found.flatMap((one) => ("check" in one ? [] : [one]));
   return [
@@ -28,7 +28,7 @@ export async function networkChecks(place: Place, signal: AbortSignal): Promise<
   ];
 }
 
-async function subnetOf(place: Place, id: string, signal: AbortSignal): Promise<Subnet | PreflightCheck> {
+async function fetchSubnet(place: Place, id: string, signal: AbortSignal): Promise<Subnet | PreflightCheck> {
   const { api, options } = place;
   const { region, subscription, resourceGroup } = options;
   const [, networkId = "", name = ""] = /^(.*)\/subnets\/([^/]+)$/i.exec(id) ?? [];

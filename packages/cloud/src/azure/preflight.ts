@@ -33,7 +33,7 @@ export async function preflight(parts: PreflightParts, signal: AbortSignal): Pro
   if (known.who === null) return known.checks;
   const { machine, machines = [machine], count = 1, nodePort = 7400 } = options;
   const place: Place = { api, options, machines, count, nodePort, who: known.who };
-  const services = await Promise.all(servicesOf(place).map((service) => serviceCheck(place, service, signal)));
+  const services = await Promise.all(requiredServices(place).map((service) => serviceCheck(place, service, signal)));
   const isRegistered = services.every(({ ok }) => ok);
   const identities = distinct(machines, ({ identity }) => identity);
   const [group, ofIdentities, ofMachines, ofNetwork] = await Promise.all([
@@ -83,7 +83,7 @@ async function whoAmI({ rest, clock, claims, options }: PreflightParts, signal: 
 }
 
 /** What a new subscription has not yet: each service must be registered once before anything of it can be made. */
-const servicesOf = ({ machines, options }: Place): readonly string[] => [
+const requiredServices = ({ machines, options }: Place): readonly string[] => [
   "Microsoft.Compute",
   "Microsoft.Network",
   ...(machines.some(({ identity }) => identity !== undefined) ? ["Microsoft.ManagedIdentity"] : []),

@@ -88,7 +88,7 @@ export function makeRest(client: ApiClient, base: URL, clock: Clock, pollMs: num
       const { op, method, path, version, query = [], headers = {}, body, idempotent, confidential = [] } = change;
       const readBoth = (response: HttpResponse, reading: Reading) => ({
         value: change.read(response, reading),
-        pending: pendingOf(op, base, response, clock.now(), pollMs),
+        pending: parsePendingOperation(op, base, response, clock.now(), pollMs),
       });
       const rest = { idempotent, headers, confidential, ...(body === undefined ? {} : { body: jsonBody(body) }) };
       return client.call({ op, method, path, query: [...query, ["api-version", version]], ...rest, read: readBoth }, signal);
@@ -102,7 +102,7 @@ export function makeRest(client: ApiClient, base: URL, clock: Clock, pollMs: num
           throw fault({ _tag: "Deadline", waitedFor: millis(withinMs), op, message });
         }
         await clock.sleep(Math.min(at.waitMs, left), signal);
-        const seen = await look(client, op, base, at, clock.now(), pollMs, signal);
+        const seen = await pollOperation(client, op, base, at, clock.now(), pollMs, signal);
         if (seen.isOver) return seen.end;
         at = seen.next;
       }
@@ -133,7 +133,7 @@ function strayed(op: string, base: URL): never {
 }
 
 /** The vendor's preferred header first: what it points to says how the operation stands; the other only that it is not over. */
-function pendingOf(op: string, base: URL, { status, headers }: HttpResponse, now: number, pollMs: number): Pending {
+function parsePendingOperation(op: string, base: URL, { status, headers }: HttpResponse, now: number, pollMs: number): Pending {
   const operation = headers["azure-asyncoperation"];
   const location = status === 202 ? headers["location"] : undefined;
   const given = operation ?? location;
@@ -149,7 +149,7 @@ type Seen =
   | { readonly isOver: true; readonly end: OperationEnd }
   | { readonly isOver: false; readonly next: NonNullable<Pending> };
 
-async function look(
+async function pollOperation(
   client: ApiClient,
   op: string,
   base: URL,
@@ -163,7 +163,7 @@ async function look(
     const goesOn: Seen = { isOver: false, next: { ...at, waitMs: waitOf(response.headers, now, pollMs) } };
     if (!at.isStatus) {
       if (response.status !== 202) return { isOver: true, end: null };
-      return { isOver: false, next: pendingOf(op, base, response, now, pollMs) ?? goesOn.next };
+      return { isOver: false, next: parsePendingOperation(op, base, response, now, pollMs) ?? goesOn.next };
     }
     const { status, error } = readOperation(response, reading);
     if (status === "Succeeded") return { isOver: true, end: null };

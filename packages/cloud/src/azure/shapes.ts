@@ -32,7 +32,7 @@ export const MachineStatusShape = Schema.Struct({
 });
 
 /** A card's own address is there, and that of its public address only where it was asked to be shown too. */
-export const CardShape = Schema.Struct({
+export const NicShape = Schema.Struct({
   id: Schema.String,
   properties: Schema.Struct({
     virtualMachine: optional(Ref),
@@ -53,7 +53,7 @@ export const CardShape = Schema.Struct({
     ),
   }),
 });
-export type Card = typeof CardShape.Type;
+export type Nic = typeof NicShape.Type;
 
 export const PublicAddressShape = Schema.Struct({
   id: Schema.String,

@@ -13,17 +13,17 @@ export interface StateWait {
   readonly fault: (error: Without<"provider">) => CloudFailure;
 }
 
-/** What `look` shows once it is in one of these states; a Deadline that tells the state last seen when it is not in time. */
+/** What `poll` shows once it is in one of these states; a Deadline that tells the state last seen when it is not in time. */
 export async function awaitInstance(
   { clock, everyMs, withinMs, fault }: StateWait,
   id: InstanceId,
   want: readonly InstanceState[],
   signal: AbortSignal,
-  look: () => Promise<Instance>,
+  poll: () => Promise<Instance>,
 ): Promise<Instance> {
   let last = "";
   const seen = await pollUntil(clock, { everyMs, withinMs }, signal, async () => {
-    const instance = await look();
+    const instance = await poll();
     last = `${instance.name} is ${instance.state} (${instance.rawState})`;
     return want.includes(instance.state) ? instance : null;
   });

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
-import { imageOf, machineOf, machinesOf, sizesOf, zonesOf } from "./machine.ts";
+import { imageOf, buildMachineSpec, machinesOf, sizesOf, zonesOf } from "./machine.ts";
 import { CloudFailure } from "./failure.ts";
-import { processSeams, providerOf } from "../provider-of.ts";
+import { processSeams, createProvider } from "../create-provider.ts";
 
 function settingsOf(provider: string, change: (text: string) => string = (text) => text): CloudSettings {
   const text = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters", `${provider}.toml`), "utf8");
@@ -19,7 +19,7 @@ describe("the machine of a node", () => {
     const hetzner = settingsOf("hetzner");
     expect(zonesOf(hetzner)).toEqual(["fsn1", "nbg1", "hel1"]);
     expect(sizesOf(hetzner)).toEqual(["cx33", "cpx32", "cx43"]);
-    expect(machineOf(hetzner, { zone: "nbg1", size: "cpx32" })).toEqual({
+    expect(buildMachineSpec(hetzner, { zone: "nbg1", size: "cpx32" })).toEqual({
       size: "cpx32",
       image: "debian-12",
       zone: "nbg1",
@@ -32,7 +32,7 @@ describe("the machine of a node", () => {
   });
 
   it("on aws is in its zone's own subnet, and has the profile and the key pair", () => {
-    expect(machineOf(settingsOf("aws"), { zone: "eu-west-1b", size: "m7i.large" })).toMatchObject({
+    expect(buildMachineSpec(settingsOf("aws"), { zone: "eu-west-1b", size: "m7i.large" })).toMatchObject({
       zone: "eu-west-1b",
       networks: ["subnet-08f7e6d5c4b3a2910"],
       firewalls: ["sg-0a1b2c3d4e5f60718"],
@@ -50,7 +50,7 @@ describe("the machine of a node", () => {
 
   it("is placed by the vendor where the file names no zone; hetzner's place is its region, and gcp's must be one", () => {
     const guide = (provider: string) => settingsOf("guide", (text) => text.replace("hetzner", provider));
-    const first = (settings: CloudSettings) => machineOf(settings, { zone: zonesOf(settings)[0] ?? "", size: "s" }).zone;
+    const first = (settings: CloudSettings) => buildMachineSpec(settings, { zone: zonesOf(settings)[0] ?? "", size: "s" }).zone;
     expect(["hetzner", "aws", "gcp", "azure"].map((provider) => first(guide(provider)))).toEqual([
       "fsn1",
       undefined,
@@ -61,13 +61,13 @@ describe("the machine of a node", () => {
   });
 
   it("is not made in a zone that the settings do not have", () => {
-    expect(() => machineOf(settingsOf("gcp"), { zone: "us-east1-b", size: "s" })).toThrow(RangeError);
+    expect(() => buildMachineSpec(settingsOf("gcp"), { zone: "us-east1-b", size: "s" })).toThrow(RangeError);
   });
 });
 
 describe("the provider of a cluster's settings", () => {
   const make = (provider: string, env: Record<string, string>) =>
-    providerOf({ settings: settingsOf(provider), cluster: "production", env, seams: processSeams() });
+    createProvider({ settings: settingsOf(provider), cluster: "production", env, seams: processSeams() });
 
   it("is the one that the file names, with the credentials of the environment", () => {
     expect(make("hetzner", { HCLOUD_TOKEN: "t" }).name).toBe("hetzner");

@@ -32,7 +32,7 @@ export function zonesOf({ provider, region, zones }: CloudSettings): readonly st
 }
 
 /** Throws a RangeError for a zone that is not one of {@link zonesOf}. */
-export function machineOf(settings: CloudSettings, where: { readonly zone: string; readonly size: string }): MachineSpec {
+export function buildMachineSpec(settings: CloudSettings, where: { readonly zone: string; readonly size: string }): MachineSpec {
   const at = zonesOf(settings).indexOf(where.zone);
   if (at < 0) throw new RangeError(`${where.zone} is none of the zones ${zonesOf(settings).join(", ")}`);
   const { provider, region, publicIp, spot } = settings;
@@ -49,7 +49,7 @@ export function machineOf(settings: CloudSettings, where: { readonly zone: strin
 
 /** Every machine that the cluster may ask for: the wanted size in each zone first, then the other sizes. Never empty. */
 export const machinesOf = (settings: CloudSettings): readonly MachineSpec[] =>
-  sizesOf(settings).flatMap((size) => zonesOf(settings).map((zone) => machineOf(settings, { zone, size })));
+  sizesOf(settings).flatMap((size) => zonesOf(settings).map((zone) => buildMachineSpec(settings, { zone, size })));
 
 type VendorParts = Pick<MachineSpec, "networks" | "firewalls" | "sshKeys" | "placementGroup" | "diskType" | "identity">;
 const some = (text: string | undefined): readonly string[] => (text === undefined ? [] : [text]);

@@ -6,11 +6,11 @@ export async function pollUntil<A>(
   clock: Clock,
   { everyMs, withinMs }: { readonly everyMs: number; readonly withinMs: number },
   signal: AbortSignal,
-  look: () => Promise<A | null>,
+  poll: () => Promise<A | null>,
 ): Promise<A | null> {
   const until = clock.now() + withinMs;
   for (;;) {
-    const seen = await look();
+    const seen = await poll();
     if (seen !== null) return seen;
     const left = until - clock.now();
     if (left <= 0) return null;

@@ -5,7 +5,7 @@
 import type { MachineSpec, PreflightCheck, Verdict } from "./provider.ts";
 
 /** What is known of a machine beforehand; the rest is taken for absent. */
-export type JudgedMachine = Pick<MachineSpec, "size" | "image"> & Partial<MachineSpec>;
+export type PreflightMachine = Pick<MachineSpec, "size" | "image"> & Partial<MachineSpec>;
 
 /** What a provider is told of the machines that its preflight judges; part of its options. */
 export interface PreflightRequest<Machine> {

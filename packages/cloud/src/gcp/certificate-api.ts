@@ -82,7 +82,7 @@ export function makeCertificateApi({ client, project, pageSize = 100 }: Certific
   return {
     certificate: (id, signal) => get(`read certificate ${id}`, `certificates/${id}`, read.certificate, signal),
     certificates: async (labels, signal) =>
-      listed(client, `/v1/${await parent(signal)}/certificates`, filterOf(labels), pageSize, signal),
+      listed(client, `/v1/${await parent(signal)}/certificates`, formatLabelFilter(labels), pageSize, signal),
     create: (id, body, confidential, signal) => create("certificate", id, body, confidential, signal),
     remove: (id, signal) => remove(`delete certificate ${id}`, `certificates/${id}`, signal),
     authorization: (id, signal) => get(`read authorization ${id}`, `dnsAuthorizations/${id}`, read.authorization, signal),
@@ -122,7 +122,7 @@ async function listed(client: ApiClient, path: string, filter: string, pageSize:
 }
 
 /** ANDed. */
-const filterOf = (labels: Labels): string =>
+const formatLabelFilter = (labels: Labels): string =>
   Object.entries(labels)
     .map(([key, value]) => `labels.${key}="${value}"`)
     .join(" AND ");

@@ -49,7 +49,7 @@ export function makeCertificates(parts: CertificateParts): Certificates {
     get: (ref) =>
       asEffect(async (signal) => {
         const found = await api.certificate(checkedRef(ref), signal);
-        return describe(found, await challengesOf(parts, found, signal));
+        return describe(found, await fetchChallenges(parts, found, signal));
       }),
     delete: (ref) => asEffect((signal) => remove(parts, checkedRef(ref), signal)),
   };
@@ -80,7 +80,7 @@ async function ensureManaged(
   const dnsAuthorizations: string[] = [];
   for (const domain of proven) {
     const id = authorizationId(name, domain);
-    records.push(...recordOf(await ensureAuthorization(parts, id, domain, labels, signal)));
+    records.push(...toDnsRecords(await ensureAuthorization(parts, id, domain, labels, signal)));
     dnsAuthorizations.push(await api.authorizationName(id, signal));
   }
   const body: NewCertificate = { labels, managed: { domains: wanted, dnsAuthorizations } };
@@ -111,10 +111,10 @@ interface Wanted {
 /** The name is unique: after whatever happened to the create, looking tells. */
 async function ensureOne(parts: CertificateParts, wanted: Wanted, signal: AbortSignal): Promise<GcpCertificate> {
   const { api } = parts;
-  const look = () => api.certificate(wanted.name, signal).catch(absentAsNull);
-  const known = await look();
+  const poll = () => api.certificate(wanted.name, signal).catch(absentAsNull);
+  const known = await poll();
   if (known === null) {
-    await createOrFind(parts, wanted.op, () => api.create(wanted.name, wanted.body, wanted.confidential, signal), look, signal);
+    await createOrFind(parts, wanted.op, () => api.create(wanted.name, wanted.body, wanted.confidential, signal), poll, signal);
   }
   const now = known ?? (await api.certificate(wanted.name, signal));
   if (!wanted.fits(now)) throw conflict(wanted.op, wanted.name, wanted.other);
@@ -123,11 +123,11 @@ async function ensureOne(parts: CertificateParts, wanted: Wanted, signal: AbortS
 
 async function ensureAuthorization(parts: CertificateParts, id: string, domain: string, labels: Labels, signal: AbortSignal) {
   const { api } = parts;
-  const look = () => api.authorization(id, signal).catch(absentAsNull);
-  const known = await look();
+  const poll = () => api.authorization(id, signal).catch(absentAsNull);
+  const known = await poll();
   // Left out, every project would be given the same record, which can hold the word of one alone.
   const body = { domain, labels, type: "PER_PROJECT_RECORD" } as const;
-  if (known === null) await createOrFind(parts, `authorize ${domain}`, () => api.authorize(id, body, signal), look, signal);
+  if (known === null) await createOrFind(parts, `authorize ${domain}`, () => api.authorize(id, body, signal), poll, signal);
   return known ?? api.authorization(id, signal);
 }
 
@@ -136,14 +136,14 @@ async function createOrFind(
   parts: CertificateParts,
   op: string,
   create: () => Promise<LongOperation>,
-  look: () => Promise<unknown>,
+  poll: () => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<void> {
   try {
     await done(parts, op, await create(), signal);
   } catch (failure) {
     const isTold = failedAs(failure, "Conflict") || failedAs(failure, "Transient");
-    if (!isTold || (await look()) === null) throw failure;
+    if (!isTold || (await poll()) === null) throw failure;
   }
 }
 
@@ -208,7 +208,7 @@ async function remove(parts: CertificateParts, id: string, signal: AbortSignal):
   return "deleted";
 }
 
-async function challengesOf(
+async function fetchChallenges(
   { api }: CertificateParts,
   { managed }: GcpCertificate,
   signal: AbortSignal,
@@ -216,12 +216,12 @@ async function challengesOf(
   const found: DnsRecord[] = [];
   for (const name of managed?.dnsAuthorizations ?? []) {
     const one = await api.authorization(lastPart(name), signal).catch(absentAsNull);
-    if (one !== null) found.push(...recordOf(one));
+    if (one !== null) found.push(...toDnsRecords(one));
   }
   return found;
 }
 
-function recordOf({ dnsResourceRecord: record }: DnsAuthorization): readonly DnsRecord[] {
+function toDnsRecords({ dnsResourceRecord: record }: DnsAuthorization): readonly DnsRecord[] {
   if (record?.name === undefined || record.data === undefined) return [];
   const type = record.type === "TXT" ? "TXT" : "CNAME";
   return [{ name: record.name.replace(/\.$/, ""), type, value: record.data.replace(/\.$/, "") }];
@@ -238,13 +238,13 @@ function describe(certificate: GcpCertificate, challenge: readonly DnsRecord[]):
     ref: id,
     name: id,
     domains: sanDnsnames ?? managed?.domains ?? [],
-    state: managed === undefined ? "ready" : stateOf(managed.state),
+    state: managed === undefined ? "ready" : toCertificateState(managed.state),
     notAfter: expireTime === undefined ? null : Date.parse(expireTime),
     ...(challenge.length === 0 ? {} : { challenge }),
   };
 }
 
-function stateOf(state: string | undefined): CertificateState {
+function toCertificateState(state: string | undefined): CertificateState {
   if (state === "ACTIVE") return "ready";
   return state === "FAILED" ? "failed" : "pending";
 }

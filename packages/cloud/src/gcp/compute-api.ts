@@ -141,7 +141,7 @@ export function makeComputeApi(parts: ComputeApiParts): ComputeApi {
   return {
     instances: async (labels, signal) => {
       const op = "list instances";
-      const pages = await aggregated(op, "instances", filterOf(labels), read.instances, signal);
+      const pages = await aggregated(op, "instances", formatLabelFilter(labels), read.instances, signal);
       const all = wholeScopes(op, region, pages).flatMap(({ instances = [] }) => instances);
       // Looked at again: a filter that is understood otherwise must not make somebody else's look like ours.
       return all.filter((instance) => carries(instance.labels ?? {}, labels));
@@ -229,7 +229,7 @@ const paging = (pageSize: number, token: string | null): Query => [
 const partial = ["returnPartialSuccess", "true"] as const;
 
 /** ANDed. The label grammar leaves nothing in a value that could mean something here. */
-const filterOf = (labels: Labels): string =>
+const formatLabelFilter = (labels: Labels): string =>
   Object.entries(labels)
     .map(([key, value]) => `(labels.${key} = "${value}")`)
     .join(" ");

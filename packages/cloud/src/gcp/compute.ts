@@ -12,7 +12,7 @@ import { known, own, relabel, type ComputeParts } from "./owned.ts";
 import { powerInstance } from "./power.ts";
 import { createRequestId, drawnRequestId } from "./request-id.ts";
 import { lastPart, type GcpInstance, type Operation } from "./shapes.ts";
-import { desiredInstanceOf, type DesiredInstance } from "./desired-instance.ts";
+import { buildDesiredInstance, type DesiredInstance } from "./desired-instance.ts";
 
 /** Requests under which an attempt may fail before it is really refused: an older failure of the same attempt is repeated to us. */
 const replaysMax = 5;
@@ -34,7 +34,7 @@ export const makeCompute = (parts: ComputeParts): Compute =>
  */
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
   const op = `ensure ${spec.name}`;
-  const desired = desiredInstanceOf(parts, await parts.project(signal), spec, op);
+  const desired = buildDesiredInstance(parts, await parts.project(signal), spec, op);
   return findOrCreate(parts, signal, {
     op,
     fault,

@@ -24,7 +24,7 @@ export interface InstancePlace {
 }
 
 /** Throws Invalid, before anything is asked of the vendor. */
-export function desiredInstanceOf(place: InstancePlace, project: string, spec: InstanceSpec, op: string): DesiredInstance {
+export function buildDesiredInstance(place: InstancePlace, project: string, spec: InstanceSpec, op: string): DesiredInstance {
   const invalid = (message: string): CloudFailure => fault({ _tag: "Invalid", op, message });
   if (spec.key.cluster !== place.cluster) throw invalid(`this provider serves ${place.cluster}, not ${spec.key.cluster}`);
   const wrong = cloudSpecFault(spec, userDataBytesMax);
@@ -56,7 +56,7 @@ export function desiredInstanceOf(place: InstancePlace, project: string, spec: I
           },
         },
       ],
-      networkInterfaces: [interfaceOf(machine, place.region)],
+      networkInterfaces: [buildNetworkInterface(machine, place.region)],
       ...(tags.length === 0 ? {} : { tags: { items: tags } }),
       ...(identity === undefined ? {} : { serviceAccounts: [{ email: identity, scopes: [everything] }] }),
       ...(machine.spot === true ? { scheduling: { provisioningModel: "SPOT", instanceTerminationAction: "STOP" } } : {}),
@@ -101,7 +101,7 @@ export function imagePath(image: string, project: string): string {
 }
 
 /** A name alone is a subnet; a path says itself whether it is a network or a subnet. With none it is the default network. */
-function interfaceOf({ networks, publicIp }: MachineSpec, region: string): InsertInstance["networkInterfaces"][number] {
+function buildNetworkInterface({ networks, publicIp }: MachineSpec, region: string): InsertInstance["networkInterfaces"][number] {
   const [given] = networks;
   const outside = publicIp ? { accessConfigs: [{ name: "External NAT", type: "ONE_TO_ONE_NAT" } as const] } : {};
   if (given === undefined) return { network: "global/networks/default", ...outside };

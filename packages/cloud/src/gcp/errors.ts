@@ -114,7 +114,7 @@ const texts = (...values: readonly unknown[]): readonly string[] =>
   values.filter((value): value is string => typeof value === "string" && value !== "");
 
 /** The error that an answer holds, or null when it holds none that can be read. */
-function refusalOf(response: HttpResponse): Refusal | null {
+function parseRefusal(response: HttpResponse): Refusal | null {
   const body = asObject(parseJson(response));
   if (typeof body["error"] === "string") {
     const [message = body["error"]] = texts(body["error_description"]);
@@ -131,7 +131,7 @@ function refusalOf(response: HttpResponse): Refusal | null {
 /** Google answers a refusal with a reason of its own, which is the `code` of the failure. */
 export function classifyGoogle(response: HttpResponse, now: number): Without<"provider" | "op"> {
   const { status } = response;
-  const refusal = refusalOf(response);
+  const refusal = parseRefusal(response);
   const known = refusal?.codes.find((code) => meaningOfCode(code) !== undefined) ?? refusal?.codes[0];
   const context = {
     status,
@@ -139,7 +139,7 @@ export function classifyGoogle(response: HttpResponse, now: number): Without<"pr
     ...(known === undefined ? {} : { code: known }),
     ...(refusal?.requestId == null ? {} : { requestId: refusal.requestId }),
   };
-  const meaning = status === 429 ? meaningOfStatus(status) : meaningOf(known, status);
+  const meaning = status === 429 ? meaningOfStatus(status) : classifyError(known, status);
   if (meaning._tag !== "Throttled") return { ...meaning, ...context };
   const delayMs =
     retryAfterMs(response.headers["retry-after"], now) ?? (isMinuteUsed(known) ? untilNextMinuteMs(response, now) : null);
@@ -147,7 +147,7 @@ export function classifyGoogle(response: HttpResponse, now: number): Without<"pr
 }
 
 /** A code that is new to us comes from the vendor all the same: below 500 it has refused, and repeating would not help. */
-function meaningOf(code: string | undefined, status: number): Meaning {
+function classifyError(code: string | undefined, status: number): Meaning {
   if (code === undefined) return meaningOfStatus(status);
   const known = meaningOfCode(code);
   if (known !== undefined) return known;

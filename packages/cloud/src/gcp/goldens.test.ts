@@ -12,7 +12,7 @@ import { makeCatalogApi, type CatalogApi } from "./catalog-api.ts";
 import { makeCertificateApi } from "./certificate-api.ts";
 import { makeComputeApi, type ComputeApi, type InsertInstance } from "./compute-api.ts";
 import { makeSecrets } from "./secrets.ts";
-import { imagePath, desiredInstanceOf } from "./desired-instance.ts";
+import { imagePath, buildDesiredInstance } from "./desired-instance.ts";
 
 interface Golden {
   readonly method: string;
@@ -80,7 +80,7 @@ const specOf = (machine: MachineSpec): InstanceSpec => ({
 
 /** The provider's own book in the labels is ours alone. */
 function insertOf(machine: MachineSpec): InsertInstance {
-  const { body } = desiredInstanceOf(
+  const { body } = buildDesiredInstance(
     { cluster: cluster.name, region: "europe-west1", zones: [zone] },
     project,
     specOf(machine),

@@ -13,7 +13,7 @@ export interface GcpId extends Place {
 export const idOf = ({ zone, name, id }: GcpInstance): InstanceId => `${lastPart(zone)}/${name}/${id}` as InstanceId;
 
 /** Null for what cannot be one. */
-export function partsOf(id: InstanceId): GcpId | null {
+export function parseInstanceId(id: InstanceId): GcpId | null {
   const parts = /^([a-z]+-[a-z]+\d+-[a-z])\/([a-z](?:[-a-z0-9]{0,61}[a-z0-9])?)\/([1-9]\d{0,19})$/.exec(id);
   const [, zone, name, number] = parts ?? [];
   return zone === undefined || name === undefined || number === undefined ? null : { zone, name, number };
@@ -33,7 +33,7 @@ export function describeInstance(instance: GcpInstance): Instance {
   return {
     id: idOf(instance),
     name: labels[labelKeys.node] ?? instance.name,
-    state: stateOf(instance),
+    state: toInstanceState(instance),
     rawState: instance.status,
     ...(["TERMINATED", "STOPPED"].includes(instance.status) && { power: "off" }),
     ...(instance.status === "SUSPENDED" && { power: "suspended" }),
@@ -51,7 +51,7 @@ export function describeInstance(instance: GcpInstance): Instance {
  * The vendor says TERMINATED of what was stopped, of what ended by itself and of a spot machine that it took away; our label tells
  * the first from the others. A new word is no evidence that it is gone.
  */
-function stateOf(instance: GcpInstance): InstanceState {
+function toInstanceState(instance: GcpInstance): InstanceState {
   const isStopped = isMeantOff(instance);
   switch (instance.status) {
     case "RUNNING":
@@ -76,4 +76,5 @@ function stateOf(instance: GcpInstance): InstanceState {
 export const isMeantOff = (instance: GcpInstance): boolean => labelsOf(instance)[bookKeys.power] === "off";
 
 /** Is it one that Aether made for this cluster? */
-export const isOf = (instance: GcpInstance, cluster: string): boolean => carries(labelsOf(instance), clusterLabels(cluster));
+export const belongsToCluster = (instance: GcpInstance, cluster: string): boolean =>
+  carries(labelsOf(instance), clusterLabels(cluster));

@@ -12,7 +12,7 @@ import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { fault } from "./failure.ts";
-import { idOf, labelsOf, partsOf, type GcpId } from "./instance.ts";
+import { idOf, labelsOf, parseInstanceId, type GcpId } from "./instance.ts";
 import type { OperationWaiter } from "./operations.ts";
 import { drawnRequestId } from "./request-id.ts";
 import { lastPart, type Endpoint, type EndpointRow, type GcpInstance } from "./shapes.ts";
@@ -47,20 +47,20 @@ export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
     drain: "emulated",
     targets: (lb) =>
       asEffect(async (signal) => {
-        const { members } = await groupsOf(parts, lb, signal);
+        const { members } = await fetchGroups(parts, lb, signal);
         return members.flatMap(({ instance, health }): LbTarget[] =>
           instance === null ? [] : [{ instance: idOf(instance), health }],
         );
       }),
     register: (lb, instances) =>
       asEffect(async (signal) => {
-        const groups = await groupsOf(parts, lb, signal);
+        const groups = await fetchGroups(parts, lb, signal);
         await add(parts, lb, groups, absent(groups, instances), signal);
       }),
     deregister: (lb, instances, drain) =>
       asEffect(async (signal) => {
         const leaving = new Set<string>(instances);
-        const { members } = await groupsOf(parts, lb, signal);
+        const { members } = await fetchGroups(parts, lb, signal);
         const going = members.filter(({ instance }) => instance !== null && leaving.has(idOf(instance)));
         await drop(parts, lb, going, signal);
         if (going.length > 0) await parts.clock.sleep(toMillis(drain), signal);
@@ -72,7 +72,7 @@ export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
 async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desired: readonly InstanceId[], signal: AbortSignal) {
   const wrong = labelFault(owner);
   if (wrong !== null) throw fault({ _tag: "Invalid", op: `reconcile ${lb}`, message: wrong });
-  const groups = await groupsOf(parts, lb, signal);
+  const groups = await fetchGroups(parts, lb, signal);
   const missing = absent(groups, desired);
   const keep = new Set<string>(desired);
   const surplus = groups.members.filter(({ instance, name }) =>
@@ -86,7 +86,7 @@ async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desire
 }
 
 /** The groups of that name with all their members. NotFound when no zone has one. */
-async function groupsOf(parts: BalancerParts, lb: string, signal: AbortSignal): Promise<Groups> {
+async function fetchGroups(parts: BalancerParts, lb: string, signal: AbortSignal): Promise<Groups> {
   const op = `load balancer ${lb}`;
   const nowhere = fault({
     _tag: "NotFound",
@@ -101,11 +101,11 @@ async function groupsOf(parts: BalancerParts, lb: string, signal: AbortSignal): 
   const rows = await Promise.all(
     zones.map(async (zone) => (await parts.api.endpoints({ zone, name: lb }, signal)).map((row) => ({ zone, row }))),
   );
-  return { zones: new Set(zones), members: await membersOf(parts, rows.flat(), signal) };
+  return { zones: new Set(zones), members: await fetchMembers(parts, rows.flat(), signal) };
 }
 
 /** Ours are found in one list; what others have put there is read one by one. */
-async function membersOf(
+async function fetchMembers(
   { api }: BalancerParts,
   rows: readonly { readonly zone: string; readonly row: EndpointRow }[],
   signal: AbortSignal,
@@ -118,13 +118,13 @@ async function membersOf(
     const name = lastPart(row.networkEndpoint.instance ?? "");
     if (name === "") continue;
     const instance = known.get(`${zone}/${name}`) ?? (await api.instance({ zone, name }, signal).catch(absentAsNull));
-    members.push({ zone, name, endpoint: row.networkEndpoint, health: healthOf(row), instance });
+    members.push({ zone, name, endpoint: row.networkEndpoint, health: toTargetHealth(row), instance });
   }
   return members;
 }
 
 /** One backend service that finds it unhealthy is enough; one that is done with it drains. */
-function healthOf({ healths = [] }: EndpointRow): TargetHealth {
+function toTargetHealth({ healths = [] }: EndpointRow): TargetHealth {
   const states = new Set(healths.map(({ healthState }) => healthState));
   if (states.has("UNHEALTHY")) return "unhealthy";
   if (states.has("DRAINING")) return "draining";
@@ -136,7 +136,7 @@ function absent({ members }: Groups, instances: readonly InstanceId[]): readonly
   return [...new Set(instances)]
     .filter((id) => !present.has(id))
     .map((id) => {
-      const at = partsOf(id);
+      const at = parseInstanceId(id);
       if (at !== null) return at;
       throw fault({ _tag: "Invalid", op: "load balancer target", message: `${id} is no id of this provider's` });
     });

@@ -5,7 +5,7 @@ import type { InstanceId, Labels } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { isConditionUnmet } from "./errors.ts";
 import { fault } from "./failure.ts";
-import { idOf, isOf, labelsOf, partsOf } from "./instance.ts";
+import { idOf, belongsToCluster, labelsOf, parseInstanceId } from "./instance.ts";
 import type { OperationWaiter } from "./operations.ts";
 import { drawnRequestId } from "./request-id.ts";
 import { lastPart, type GcpInstance } from "./shapes.ts";
@@ -45,7 +45,7 @@ const labelTriesMax = 6;
 
 /** NotFound also when another has its name by now. */
 export async function known({ api }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<GcpInstance> {
-  const at = partsOf(id);
+  const at = parseInstanceId(id);
   const found = at === null ? null : await api.instance(at, signal).catch(absentAsNull);
   if (found !== null && idOf(found) === id) return found;
   throw fault({ _tag: "NotFound", eventual: false, op: `${op} ${id}`, message: `there is no instance ${id}` });
@@ -54,7 +54,7 @@ export async function known({ api }: ComputeParts, op: string, id: InstanceId, s
 /** For what changes it: somebody else's instance is not ours to touch. */
 export async function own(parts: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<GcpInstance> {
   const instance = await known(parts, op, id, signal);
-  if (isOf(instance, parts.cluster)) return instance;
+  if (belongsToCluster(instance, parts.cluster)) return instance;
   const message = `instance ${instance.name} does not carry the labels of cluster ${parts.cluster}: it is not ours`;
   throw fault({ _tag: "Invalid", op: `${op} ${id}`, message });
 }

@@ -9,18 +9,20 @@ import { lastPart, type Firewall, type Subnet } from "./shapes.ts";
 /** One for each network or subnet that the machines name; none is the project's default network. */
 export async function networkChecks(place: Place, signal: AbortSignal): Promise<readonly PreflightCheck[]> {
   const named = distinct(place.machines, ({ networks }) => networks[0] ?? "global/networks/default");
-  return (await Promise.all(named.map((name) => checksOf(place, name, signal)))).flat();
+  return (await Promise.all(named.map((name) => checkNetwork(place, name, signal)))).flat();
 }
 
 /** From "projects/" on, whether it was given as a URL, as a path or as what is below the project. */
-const pathOf = (place: Place, given: string): string =>
+const toResourcePath = (place: Place, given: string): string =>
   /(?:^|\/)(projects\/.*)$/.exec(given)?.[1] ?? `projects/${place.project}/${given}`;
 const projectOf = (path: string): string => path.split("/")[1] ?? "";
 
-async function checksOf(place: Place, given: string, signal: AbortSignal): Promise<readonly PreflightCheck[]> {
+async function checkNetwork(place: Place, given: string, signal: AbortSignal): Promise<readonly PreflightCheck[]> {
   const { api, region } = place;
   const isNetwork = /(^|\/)networks\//.test(given);
-  const found = isNetwork ? await subnetOf(place, pathOf(place, given), signal) : pathOf(place, belowRegion(given, region));
+  const found = isNetwork
+    ? await findSubnet(place, toResourcePath(place, given), signal)
+    : toResourcePath(place, belowRegion(given, region));
   if (typeof found !== "string") return [found];
   const check = "the subnet";
   const name = lastPart(found);
@@ -37,7 +39,7 @@ const belowRegion = (given: string, region: string): string =>
   given.includes("/") ? given : `regions/${region}/subnetworks/${given}`;
 
 /** A network's own subnet in the region, which the vendor chooses where it made the subnets; or what is wrong. */
-async function subnetOf(place: Place, path: string, signal: AbortSignal): Promise<string | PreflightCheck> {
+async function findSubnet(place: Place, path: string, signal: AbortSignal): Promise<string | PreflightCheck> {
   const { api, region } = place;
   const check = "the network";
   const name = lastPart(path);
@@ -46,7 +48,7 @@ async function subnetOf(place: Place, path: string, signal: AbortSignal): Promis
   if (network.kind === "absent") return otherSubnet(place, path, `there is no network ${name}`, signal, check);
   const { autoCreateSubnetworks = false, subnetworks = [] } = network.value;
   const own = subnetworks.find((url) => url.includes(`/regions/${region}/`));
-  if (autoCreateSubnetworks && own !== undefined) return pathOf(place, own);
+  if (autoCreateSubnetworks && own !== undefined) return toResourcePath(place, own);
   const make = `gcloud compute networks subnets create nodes --network ${name} --region ${region} --range 10.20.0.0/20`;
   if (own === undefined) return refused(check, `${name} has no subnet in ${region}`, make);
   return refused(check, `${name} has subnets of its own making: one must be named`, `[gcp] subnet = "${lastPart(own)}"`);
@@ -100,14 +102,14 @@ async function wayChecks(place: Place, subnet: Subnet, signal: AbortSignal): Pro
 async function firewallCheck(place: Place, { network }: Subnet, signal: AbortSignal): Promise<PreflightCheck> {
   const { api, machines, nodePort } = place;
   const check = "the firewall";
-  const path = pathOf(place, network);
+  const path = toResourcePath(place, network);
   const rules = await asked(() => api.firewalls(projectOf(path), signal));
   const name = lastPart(path);
   if (rules.kind !== "found") return warned(check, `the rules of ${name} may not be read: ${rules.message}`, roleHint);
   const tags = distinct(machines, ({ firewalls }) => firewalls);
   const accounts = distinct(machines, ({ identity }) => identity);
   const fitting = rules.value.filter(
-    (rule) => pathOf(place, rule.network) === path && isFor(rule, tags, accounts) && opens(rule, nodePort),
+    (rule) => toResourcePath(place, rule.network) === path && isFor(rule, tags, accounts) && opens(rule, nodePort),
   );
   const isPublic = machines.some(({ publicIp }) => publicIp);
   const rule = fitting.find((one) => !isPublic || comesFromOutside(one));
@@ -147,11 +149,11 @@ const comesFromOutside = ({ sourceRanges, sourceTags, sourceServiceAccounts }: F
 async function outwardCheck(place: Place, { network }: Subnet, signal: AbortSignal): Promise<PreflightCheck> {
   const { api, region } = place;
   const check = "the way to the internet";
-  const path = pathOf(place, network);
+  const path = toResourcePath(place, network);
   const owner = projectOf(path);
   const routers = await asked(() => api.routers(owner, region, signal));
   if (routers.kind !== "found") return warned(check, `the routers of ${region} may not be read: ${routers.message}`, roleHint);
-  const nat = routers.value.find((router) => pathOf(place, router.network) === path && (router.nats ?? []).length > 0);
+  const nat = routers.value.find((router) => toResourcePath(place, router.network) === path && (router.nats ?? []).length > 0);
   if (nat !== undefined) return passed(check, `through the NAT gateway of ${nat.name}`);
   const at = `--project ${owner} --region ${region}`;
   const make = [

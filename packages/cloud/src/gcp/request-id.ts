@@ -8,7 +8,7 @@ import type { InstanceSpec } from "../contract/provider.ts";
 export function uuidV5(namespace: string, name: string): string {
   const space = Buffer.from(namespace.replaceAll("-", ""), "hex");
   if (space.length !== 16) throw new Error(`${namespace} is no UUID`);
-  return uuidOf(createHash("sha1").update(space).update(name).digest().subarray(0, 16), 5);
+  return formatUuid(createHash("sha1").update(space).update(name).digest().subarray(0, 16), 5);
 }
 
 /** Of Aether's creates, and of nothing else. */
@@ -22,9 +22,9 @@ export const createRequestId = ({ key, labels }: InstanceSpec, try_: number): st
  * Of a change that may be requested again later (a stop after a start): drawn once for each change, and the same in all its repetitions.
  */
 export const drawnRequestId = (random: Random): string =>
-  uuidOf(Buffer.from(Array.from({ length: 16 }, () => Math.floor(random() * 256))), 4);
+  formatUuid(Buffer.from(Array.from({ length: 16 }, () => Math.floor(random() * 256))), 4);
 
-function uuidOf(bytes: Buffer, version: 4 | 5): string {
+function formatUuid(bytes: Buffer, version: 4 | 5): string {
   const marked = Buffer.from(bytes);
   marked[6] = ((marked[6] ?? 0) & 0x0f) | (version << 4);
   marked[8] = ((marked[8] ?? 0) & 0x3f) | 0x80;

@@ -80,14 +80,14 @@ export function makeSession(parts: SessionParts): GcpSession {
   const projects = makeExpiring({
     clock,
     fetch: async (signal) => {
-      const value = checkedProject(await projectOf(env, await credentials(), tokenParts, signal));
+      const value = checkedProject(await resolveProject(env, await credentials(), tokenParts, signal));
       return { value, expiresAt: clock.now() + projectMs };
     },
   });
   const fetcherOf = onceFor((found: GcpCredentials) => tokenFetcher(tokenParts, found));
   const signer = chargedTo(
     tokenSigner(tokens, () => known.confidential),
-    async () => quotaProjectOf(env, await credentials()),
+    async () => resolveQuotaProject(env, await credentials()),
   );
   const client = (service: string): ApiClient =>
     makeApiClient({
@@ -113,7 +113,7 @@ export function makeSession(parts: SessionParts): GcpSession {
   };
 }
 
-async function projectOf(env: Env, credentials: GcpCredentials, parts: TokenParts, signal: AbortSignal): Promise<string> {
+async function resolveProject(env: Env, credentials: GcpCredentials, parts: TokenParts, signal: AbortSignal): Promise<string> {
   const named = env["GOOGLE_CLOUD_PROJECT"] ?? "";
   if (named !== "") return named;
   if (credentials.type === "metadata") return metadataText(parts, "project/project-id", signal);
@@ -125,7 +125,7 @@ async function projectOf(env: Env, credentials: GcpCredentials, parts: TokenPart
 }
 
 /** As Google's own libraries have it: the variable goes before what stands in the credentials, of whatever kind they are. */
-function quotaProjectOf(env: Env, credentials: GcpCredentials): string | null {
+function resolveQuotaProject(env: Env, credentials: GcpCredentials): string | null {
   const { GOOGLE_CLOUD_QUOTA_PROJECT: named = "" } = env;
   if (named !== "") return checkedProject(named);
   const project = credentials.type === "metadata" ? null : credentials.quotaProject;

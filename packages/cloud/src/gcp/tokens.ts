@@ -53,12 +53,12 @@ export function tokenFetcher(
 ): (signal: AbortSignal) => Promise<Fetched<Redacted>> {
   switch (credentials.type) {
     case "service_account": {
-      const client = clientOf(parts, parts.places.oauth, assertionSigner(parts, credentials));
+      const client = createClient(parts, parts.places.oauth, assertionSigner(parts, credentials));
       return (signal) => asked(parts, client, { op: "exchange the key for a token", path: "/token" }, signal);
     }
     case "authorized_user": {
       const { clientId, clientSecret, refreshToken } = credentials;
-      const client = clientOf(parts, parts.places.oauth, unsigned);
+      const client = createClient(parts, parts.places.oauth, unsigned);
       const body = form({
         grant_type: "refresh_token",
         client_id: clientId,
@@ -117,14 +117,14 @@ function asNoCredentials(failure: unknown): never {
 }
 
 const metadataClient = (parts: TokenParts): ApiClient =>
-  clientOf(parts, parts.places.metadata, {
+  createClient(parts, parts.places.metadata, {
     confidential: [],
     sign: (request) => Promise.resolve({ ...request, headers: { ...request.headers, "metadata-flavor": "Google" } }),
   });
 
 const unsigned: Signer = { confidential: [], sign: (request) => Promise.resolve(request) };
 
-const clientOf = ({ transport, limiter, clock, random }: TokenParts, base: URL, signer: Signer): ApiClient =>
+const createClient = ({ transport, limiter, clock, random }: TokenParts, base: URL, signer: Signer): ApiClient =>
   makeApiClient({
     provider: "gcp",
     base,
@@ -209,9 +209,9 @@ async function exchanged(parts: TokenParts, credentials: External, signal: Abort
   });
   const path = new URL(credentials.tokenUrl).pathname;
   const call = { op: "exchange the workload's token", path, body, confidential: [subject] };
-  const federated = await asked(parts, clientOf(parts, parts.places.sts, unsigned), call, signal);
+  const federated = await asked(parts, createClient(parts, parts.places.sts, unsigned), call, signal);
   if (credentials.impersonate === null) return federated;
-  const client = clientOf(parts, parts.places.iamcredentials, {
+  const client = createClient(parts, parts.places.iamcredentials, {
     confidential: [federated.value],
     sign: (request) =>
       Promise.resolve({ ...request, headers: { ...request.headers, authorization: `Bearer ${reveal(federated.value)}` } }),
@@ -242,7 +242,7 @@ async function subjectToken(parts: TokenParts, source: SubjectSource, signal: Ab
     throw wrong("the URL of the workload's token is neither https: nor on this computer");
   }
   const headers = Object.fromEntries(Object.entries(source.headers).map(([name, value]) => [name.toLowerCase(), value]));
-  const client = clientOf(parts, new URL(url.origin), {
+  const client = createClient(parts, new URL(url.origin), {
     confidential: Object.values(headers).map((value) => redact(value)),
     sign: (request) => Promise.resolve({ ...request, headers: { ...request.headers, ...headers } }),
   });

@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { ignoreBody, jsonBody, jsonReader } from "../http/json.ts";
 import type { Labels } from "../contract/provider.ts";
-import { allPages, pageOf, perPage, type Query } from "./pages.ts";
+import { allPages, pageReader, perPage, type Query } from "./pages.ts";
 import { ActionShape, BalancerShape, CertificateShape, ServerShape } from "./shapes.ts";
 import type { Action, Balancer, HetznerCertificate, Server } from "./shapes.ts";
 
@@ -128,8 +128,8 @@ const readCertificate = jsonReader(Schema.Struct({ certificate: CertificateShape
 const readCertificates = jsonReader(Schema.Struct({ certificates: Schema.Array(CertificateShape) }));
 const readBalancers = jsonReader(Schema.Struct({ load_balancers: Schema.Array(BalancerShape) }));
 const readServers = jsonReader(Schema.Struct({ servers: Schema.Array(ServerShape) }));
-const serverPage = pageOf(readServers, ({ servers }) => servers);
-const certificatePage = pageOf(readCertificates, ({ certificates }) => certificates);
+const serverPage = pageReader(readServers, ({ servers }) => servers);
+const certificatePage = pageReader(readCertificates, ({ certificates }) => certificates);
 
 const withBody = (body: unknown) => (body === undefined ? {} : { body: jsonBody(body) });
 

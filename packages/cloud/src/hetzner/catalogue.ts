@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { jsonReader } from "../http/json.ts";
 import type { MachinePrices } from "../contract/provider.ts";
-import { allPages, pageOf, perPage, type Query } from "./pages.ts";
+import { allPages, pageReader, perPage, type Query } from "./pages.ts";
 
 const Id = Schema.Int;
 const Deprecation = Schema.NullOr(Schema.Struct({ unavailable_after: Schema.String }));
@@ -59,12 +59,12 @@ const readFirewall = jsonReader(Schema.Struct({ firewall: FirewallShape }));
 const readGroup = jsonReader(Schema.Struct({ placement_group: GroupShape }));
 const readSshKeys = jsonReader(Schema.Struct({ ssh_keys: Schema.Array(Schema.Struct({ id: Id, name: Schema.String })) }));
 
-const locationPage = pageOf(readLocations, ({ locations }) => locations);
-const typePage = pageOf(readServerTypes, ({ server_types }) => server_types);
-const imagePage = pageOf(readImages, ({ images }) => images);
-const sshKeyPage = pageOf(readSshKeys, ({ ssh_keys }) => ssh_keys);
+const locationPage = pageReader(readLocations, ({ locations }) => locations);
+const typePage = pageReader(readServerTypes, ({ server_types }) => server_types);
+const imagePage = pageReader(readImages, ({ images }) => images);
+const sshKeyPage = pageReader(readSshKeys, ({ ssh_keys }) => ssh_keys);
 
-export function pricesOf(types: readonly ServerType[]): MachinePrices {
+export function extractPrices(types: readonly ServerType[]): MachinePrices {
   const priceOf = (size: string, zone: string): string | undefined =>
     types.find(({ name }) => name === size)?.prices.find(({ location }) => location === zone)?.price_hourly.net;
   const hourly = (size: string, zone: string): number | null => {

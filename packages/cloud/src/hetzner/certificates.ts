@@ -56,16 +56,16 @@ export function makeCertificates(parts: CertificateParts): Certificates {
         const all = (await api.labelledCertificates(selector, signal)).filter(({ labels }) => carries(labels, selector));
         return all.map(describe).toSorted((a, b) => (a.name < b.name ? -1 : 1));
       }),
-    get: (ref) => asEffect(async (signal) => describe(await api.certificate(idOf(ref), signal))),
+    get: (ref) => asEffect(async (signal) => describe(await api.certificate(parseId(ref), signal))),
     delete: (ref) =>
       asEffect(async (signal) => {
         try {
-          await api.certificate(idOf(ref), signal);
+          await api.certificate(parseId(ref), signal);
         } catch (failure) {
           if (failedAs(failure, "NotFound")) return "absent";
           throw failure;
         }
-        await remove(api, idOf(ref), signal);
+        await remove(api, parseId(ref), signal);
         return "deleted";
       }),
   };
@@ -82,7 +82,7 @@ async function upload(
   api: HetznerApi,
   request: CertificateUpload,
   signal: AbortSignal,
-  judge: (known: HetznerCertificate) => ManagedCertificate,
+  evaluate: (known: HetznerCertificate) => ManagedCertificate,
 ): Promise<ManagedCertificate> {
   try {
     return describe(await api.uploadCertificate(request, signal));
@@ -91,7 +91,7 @@ async function upload(
     const isTold = failedAs(failure, "Conflict") || failedAs(failure, "Transient");
     const now = isTold ? (await api.certificates(request.name, signal))[0] : undefined;
     if (now === undefined) throw failure;
-    return judge(now);
+    return evaluate(now);
   }
 }
 
@@ -134,7 +134,7 @@ function describe(certificate: HetznerCertificate): ManagedCertificate {
   };
 }
 
-function idOf(ref: string): number {
+function parseId(ref: string): number {
   if (/^[1-9]\d{0,14}$/.test(ref)) return Number(ref);
   throw fault({ _tag: "NotFound", eventual: false, op: `certificate ${ref}`, message: `there is no certificate ${ref}` });
 }

@@ -13,7 +13,7 @@ import type { CreateServer, HetznerApi } from "./api.ts";
 import { classifyAction } from "./errors.ts";
 import { fault } from "./failure.ts";
 import { powerServer } from "./power.ts";
-import { describeServer, isOf, serverId } from "./server.ts";
+import { describeServer, belongsToCluster, serverId } from "./server.ts";
 import type { Server } from "./shapes.ts";
 
 export interface HetznerTimes {
@@ -58,7 +58,7 @@ export const makeCompute = (parts: ComputeParts): Compute =>
     list,
     remove,
     label,
-    get: async (op, id, signal) => describeServer(await serverOf(parts, op, id, signal), parts.clock.now()),
+    get: async (op, id, signal) => describeServer(await fetchServer(parts, op, id, signal), parts.clock.now()),
     power: async (id, action, signal) => powerServer(parts, await ownServer(parts, action, id, signal), action, signal),
   });
 
@@ -94,7 +94,7 @@ function createBody(parts: ComputeParts, spec: InstanceSpec, op: string): Create
   const { size, image, zone, networks, firewalls, sshKeys, placementGroup, publicIp } = spec.machine;
   if (spec.machine.spot === true) throw invalid("Hetzner has no spot machines");
   if (spec.machine.identity !== undefined) throw invalid("Hetzner gives machines no identity of their own");
-  const ids = numbersOf(spec.machine);
+  const ids = parseResourceIds(spec.machine);
   if (ids === null)
     throw invalid(`networks, firewalls and placement group are numbers: ${[...networks, ...firewalls].join(", ")}`);
   if (!publicIp && networks.length === 0) throw invalid("a server needs a public address or a network");
@@ -113,7 +113,7 @@ function createBody(parts: ComputeParts, spec: InstanceSpec, op: string): Create
   };
 }
 
-function numbersOf({ networks, firewalls, placementGroup }: MachineSpec) {
+function parseResourceIds({ networks, firewalls, placementGroup }: MachineSpec) {
   const isId = (text: string): boolean => /^[1-9]\d{0,14}$/.test(text);
   const all = [...networks, ...firewalls, ...(placementGroup === undefined ? [] : [placementGroup])];
   return all.every(isId) ? { networks: networks.map(Number), firewalls: firewalls.map(Number) } : null;
@@ -138,7 +138,7 @@ async function list({ api, clock }: ComputeParts, selector: Labels, signal: Abor
   return servers.map((server) => describeServer(server, now)).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-async function serverOf({ api }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Server> {
+async function fetchServer({ api }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Server> {
   const number = serverId(id);
   if (number !== null) return api.server(number, signal);
   throw fault({ _tag: "NotFound", eventual: false, op: `${op} ${id}`, message: `there is no instance ${id}` });
@@ -146,8 +146,8 @@ async function serverOf({ api }: ComputeParts, op: string, id: InstanceId, signa
 
 /** For what changes it: somebody else's server is not ours to touch. */
 async function ownServer(parts: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Server> {
-  const server = await serverOf(parts, op, id, signal);
-  if (isOf(server, parts.cluster)) return server;
+  const server = await fetchServer(parts, op, id, signal);
+  if (belongsToCluster(server, parts.cluster)) return server;
   const message = `server ${server.name} does not carry the labels of cluster ${parts.cluster}: it is not ours`;
   throw fault({ _tag: "Invalid", op: `${op} ${id}`, message });
 }

@@ -40,7 +40,7 @@ interface Refusal {
 }
 
 /** The `error` object of a refusal, or null when there is none that can be read. */
-function refusalOf(response: HttpResponse): Refusal | null {
+function parseRefusal(response: HttpResponse): Refusal | null {
   const body = parseJson(response) as { readonly error?: Record<string, unknown> } | null | undefined;
   const error = body?.error;
   if (typeof error?.["code"] !== "string") return null;
@@ -53,7 +53,7 @@ function refusalOf(response: HttpResponse): Refusal | null {
 /** Hetzner documents no Retry-After; a proxy before it may still send one. RateLimit-Reset is when all is refilled, far too late. */
 export function classifyHetzner(response: HttpResponse, now: number): Without<"provider" | "op"> {
   const { status } = response;
-  const refusal = refusalOf(response);
+  const refusal = parseRefusal(response);
   const requestId = response.headers["x-correlation-id"];
   const context = {
     status,
@@ -61,7 +61,7 @@ export function classifyHetzner(response: HttpResponse, now: number): Without<"p
     ...(refusal === null ? {} : { code: refusal.code }),
     ...(requestId === undefined ? {} : { requestId }),
   };
-  const meaning = meaningOf(refusal, status);
+  const meaning = classifyError(refusal, status);
   if (meaning._tag === "Throttled") {
     const delayMs = retryAfterMs(response.headers["retry-after"], now);
     return delayMs === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(delayMs) };
@@ -75,7 +75,7 @@ const isNotSoldThere = ({ code, message }: Refusal): boolean =>
   code === "invalid_input" && /unsupported location for server type/i.test(message);
 
 /** A code that is new to us comes from the vendor all the same: below 500 it has refused, and repeating would not help. */
-function meaningOf(refusal: Refusal | null, status: number): Meaning {
+function classifyError(refusal: Refusal | null, status: number): Meaning {
   if (refusal === null) return meaningOfStatus(status);
   if (isNotSoldThere(refusal)) return { _tag: "Capacity" };
   return meanings[refusal.code] ?? (status < 500 ? { _tag: "Invalid" } : { _tag: "Transient", maybeApplied: true });

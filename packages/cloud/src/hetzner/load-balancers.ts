@@ -22,15 +22,15 @@ export interface BalancerParts {
 export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   return {
     drain: "emulated",
-    targets: (lb) => asEffect(async (signal) => serverTargets(await balancerOf(parts, lb, signal))),
+    targets: (lb) => asEffect(async (signal) => serverTargets(await fetchBalancer(parts, lb, signal))),
     register: (lb, instances) =>
       asEffect(async (signal) => {
-        const balancer = await balancerOf(parts, lb, signal);
+        const balancer = await fetchBalancer(parts, lb, signal);
         await add(parts, balancer, absent(balancer, instances), signal);
       }),
     deregister: (lb, instances, drain) =>
       asEffect(async (signal) => {
-        const balancer = await balancerOf(parts, lb, signal);
+        const balancer = await fetchBalancer(parts, lb, signal);
         const members = new Set(ownTargets(balancer).map((target) => target.instance));
         const leaving = instances.filter((instance) => members.has(instance));
         await drop(parts, balancer, leaving, signal);
@@ -43,7 +43,7 @@ export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
 async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desired: readonly InstanceId[], signal: AbortSignal) {
   const wrong = labelFault(owner);
   if (wrong !== null) throw fault({ _tag: "Invalid", op: `reconcile ${lb}`, message: wrong });
-  const balancer = await balancerOf(parts, lb, signal);
+  const balancer = await fetchBalancer(parts, lb, signal);
   const ours = new Set((await parts.api.servers({ selector: owner }, signal)).map((server) => String(server.id)));
   const keep = new Set<string>(desired);
   const missing = absent(balancer, desired);
@@ -54,7 +54,7 @@ async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desire
   return { added: missing.length, removed: surplus.length };
 }
 
-async function balancerOf({ api }: BalancerParts, lb: string, signal: AbortSignal): Promise<Balancer> {
+async function fetchBalancer({ api }: BalancerParts, lb: string, signal: AbortSignal): Promise<Balancer> {
   const found = await api.balancer(lb, signal);
   if (found !== null) return found;
   throw fault({ _tag: "NotFound", eventual: false, op: `load balancer ${lb}`, message: `there is no load balancer ${lb}` });
@@ -62,20 +62,20 @@ async function balancerOf({ api }: BalancerParts, lb: string, signal: AbortSigna
 
 type Target = Pick<Balancer["targets"][number], "server" | "health_status">;
 
-const targetsOf = (targets: readonly Target[]): readonly LbTarget[] =>
+const toLbTargets = (targets: readonly Target[]): readonly LbTarget[] =>
   targets.flatMap(({ server, health_status }) => {
     if (server === undefined) return [];
     return [{ instance: String(server.id) as InstanceId, health: healthOf((health_status ?? []).map((port) => port.status)) }];
   });
 
 /** Those that can be taken away one by one. */
-const ownTargets = (balancer: Balancer): readonly LbTarget[] => targetsOf(balancer.targets);
+const ownTargets = (balancer: Balancer): readonly LbTarget[] => toLbTargets(balancer.targets);
 
 /** With those that a label selector chooses: they leave when they are deleted or lose the label, and are not added once more. */
 function serverTargets(balancer: Balancer): readonly LbTarget[] {
   const own = ownTargets(balancer);
   const named = new Set(own.map(({ instance }) => instance));
-  const chosen = targetsOf(balancer.targets.flatMap(({ targets = [] }) => targets));
+  const chosen = toLbTargets(balancer.targets.flatMap(({ targets = [] }) => targets));
   return [...own, ...chosen.filter(({ instance }) => !named.has(instance))];
 }
 
@@ -99,7 +99,7 @@ async function add(
   const isPrivate = balancer.private_net.length > 0;
   for (const instance of instances) {
     await change(parts, `add ${instance} to ${balancer.name}`, isThere, signal, () =>
-      parts.api.addTarget(balancer.id, numberOf(instance), isPrivate, signal),
+      parts.api.addTarget(balancer.id, requireServerId(instance), isPrivate, signal),
     );
   }
 }
@@ -112,7 +112,7 @@ async function drop(
 ): Promise<void> {
   for (const instance of instances) {
     await change(parts, `remove ${instance} from ${balancer.name}`, isAbsent, signal, () =>
-      parts.api.removeTarget(balancer.id, numberOf(instance), signal),
+      parts.api.removeTarget(balancer.id, requireServerId(instance), signal),
     );
   }
 }
@@ -137,7 +137,7 @@ async function change(
   }
 }
 
-function numberOf(instance: InstanceId): number {
+function requireServerId(instance: InstanceId): number {
   const number = serverId(instance);
   if (number !== null) return number;
   throw fault({ _tag: "Invalid", op: "load balancer target", message: `${instance} is no id of this provider's` });

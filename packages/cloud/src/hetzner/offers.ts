@@ -1,15 +1,15 @@
 /** What preflight says of locations, server types and images: each by itself, with what is sold in its place. */
 import { failedAs } from "../contract/failure.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
-import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
+import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
-import { pricesOf, type Catalogue, type Image, type Location, type ServerType } from "./catalogue.ts";
+import { extractPrices, type Catalogue, type Image, type Location, type ServerType } from "./catalogue.ts";
 
 export interface Shop {
   readonly catalogue: Pick<Catalogue, "images" | "image">;
   readonly locations: readonly Location[];
   readonly types: readonly ServerType[];
-  readonly machines: readonly (JudgedMachine & { readonly zone: string })[];
+  readonly machines: readonly (PreflightMachine & { readonly zone: string })[];
   readonly now: number;
 }
 
@@ -29,14 +29,14 @@ export async function offerChecks(shop: Shop, signal: AbortSignal): Promise<read
 /** soldOut: there is none at the moment. */
 type Sale = "sold" | "soldOut" | "withdrawn" | "never";
 
-function saleOf({ locations }: ServerType, place: string, now: number): Sale {
+function saleStatus({ locations }: ServerType, place: string, now: number): Sale {
   const there = locations.find(({ name }) => name === place);
   if (there === undefined) return "never";
   if (there.deprecation !== null && Date.parse(there.deprecation.unavailable_after) < now) return "withdrawn";
   return there.available ? "sold" : "soldOut";
 }
 
-const isSold = (type: ServerType, place: string, now: number): boolean => saleOf(type, place, now).startsWith("sold");
+const isSold = (type: ServerType, place: string, now: number): boolean => saleStatus(type, place, now).startsWith("sold");
 
 const listed = (names: readonly string[]): string => `[${names.map((name) => `"${name}"`).join(", ")}]`;
 
@@ -66,10 +66,10 @@ function typeCheck(shop: Shop, size: string, key: string): PreflightCheck {
   const sold = type === undefined ? [] : places.filter((place) => isSold(type, place, now));
   const [first] = sold;
   if (type === undefined || first === undefined) return unsold(shop, { size, type, places, key });
-  const price = pricesOf([type]).hourly(size, first);
+  const price = extractPrices([type]).hourly(size, first);
   const about = `${size}, ${sizeText(offerOf(type))}, ${price === null ? "its price is unknown" : `${price} EUR an hour before tax`}`;
-  const ready = sold.filter((place) => saleOf(type, place, now) === "sold");
-  const hint = insteadOf(shop, { size, type, places, key });
+  const ready = sold.filter((place) => saleStatus(type, place, now) === "sold");
+  const hint = suggestAlternatives(shop, { size, type, places, key });
   if (ready.length === 0) return warned(check, `${about}; sold out in ${sold.join(", ")} at the moment`, hint);
   const missing = places.filter((place) => !ready.includes(place));
   if (missing.length > 0)
@@ -92,17 +92,17 @@ function unsold(shop: Shop, wanted: Wanted): PreflightCheck {
   const isWithdrawn =
     type === undefined
       ? successor(shop, wanted) !== undefined
-      : places.some((place) => saleOf(type, place, shop.now) === "withdrawn");
+      : places.some((place) => saleStatus(type, place, shop.now) === "withdrawn");
   const where = type === undefined ? "" : ` in ${places.join(", ")}`;
   const detail = isWithdrawn
     ? `${size} is withdrawn${where}`
     : type === undefined
       ? `there is no server type ${size}`
       : `${size} is not sold${where}`;
-  return refused("the server type", detail, insteadOf(shop, wanted));
+  return refused("the server type", detail, suggestAlternatives(shop, wanted));
 }
 
-function insteadOf(shop: Shop, wanted: Wanted): string {
+function suggestAlternatives(shop: Shop, wanted: Wanted): string {
   const { size, type, places, key } = wanted;
   const others = offersIn(shop, places).filter(({ name }) => name !== size);
   const known = type === undefined ? {} : offerOf(type);
@@ -116,7 +116,7 @@ const offerOf = ({ name, cores, memory }: ServerType): Offer => ({ name, cpus: c
 
 /** What is to be had now, in every place if anything is. */
 function offersIn({ types, now }: Shop, places: readonly string[]): readonly Offer[] {
-  const inPlaces = (type: ServerType): number => places.filter((place) => saleOf(type, place, now) === "sold").length;
+  const inPlaces = (type: ServerType): number => places.filter((place) => saleStatus(type, place, now) === "sold").length;
   const most = Math.max(...types.map(inPlaces));
   return most === 0 ? [] : types.filter((type) => inPlaces(type) === most).map(offerOf);
 }

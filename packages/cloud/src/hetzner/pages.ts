@@ -21,7 +21,7 @@ export interface Page<A> {
 const readPage = jsonReader(PageShape);
 
 /** From a reader of the whole answer to one of a page of it. */
-export const pageOf =
+export const pageReader =
   <Body, A>(read: ApiCall<Body>["read"], itemsOf: (body: Body) => readonly A[]): ApiCall<Page<A>>["read"] =>
   (response, reading) => ({ items: itemsOf(read(response, reading)), ...readPage(response, reading).meta.pagination });
 

@@ -1,7 +1,7 @@
 import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { JudgedMachine } from "../contract/preflight.ts";
+import type { PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { fakeDefaults } from "../testing/hetzner/options.ts";
 import { makeHetznerWorld, networked, noFaults, type HetznerWorld } from "../testing/hetzner/world.ts";
@@ -18,12 +18,15 @@ describe("Hetzner's preflight", () => {
     return world.close();
   });
   /** All but what is well. */
-  const troubles = async (machines: readonly Partial<JudgedMachine>[], more: object = {}): Promise<readonly PreflightCheck[]> => {
+  const troubles = async (
+    machines: readonly Partial<PreflightMachine>[],
+    more: object = {},
+  ): Promise<readonly PreflightCheck[]> => {
     const all = machines.map((machine) => ({ ...networked, ...machine }));
     const checks = await runPromise(world.client(noFaults, { machine: all[0] ?? networked, machines: all, ...more }).preflight);
     return checks.filter(({ verdict }) => verdict !== "ok");
   };
-  const told = async (machines: readonly Partial<JudgedMachine>[], more?: object) =>
+  const told = async (machines: readonly Partial<PreflightMachine>[], more?: object) =>
     (await troubles(machines, more)).map(({ check, verdict, detail }) => `${check} ${verdict}: ${detail}`);
 
   it("finds nothing wrong with sizes that are sold in all zones", async () => {

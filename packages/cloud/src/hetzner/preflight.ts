@@ -1,6 +1,6 @@
 /** Could every server that a cluster may ask for be made with this token: asked without making one. */
 import { failedAs } from "../contract/failure.ts";
-import { passed, refused, type JudgedMachine, type PreflightRequest } from "../contract/preflight.ts";
+import { passed, refused, type PreflightMachine, type PreflightRequest } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { HetznerApi } from "./api.ts";
 import { makeCatalogue } from "./catalogue.ts";
@@ -11,9 +11,9 @@ import { projectChecks } from "./project-checks.ts";
 export async function preflight(
   api: HetznerApi,
   region: string,
-  machine: JudgedMachine,
+  machine: PreflightMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<JudgedMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<PreflightMachine>> = {},
   now: () => number = Date.now,
 ): Promise<readonly PreflightCheck[]> {
   const catalogue = makeCatalogue(api.client);

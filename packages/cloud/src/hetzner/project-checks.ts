@@ -1,13 +1,13 @@
 /** What preflight says of the things that a project must have already: networks, firewalls, placement group, SSH keys. */
 import { failedAs } from "../contract/failure.ts";
-import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
+import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, Firewall, Location } from "./catalogue.ts";
 
 export interface Project {
   readonly catalogue: Catalogue;
   readonly locations: readonly Location[];
-  readonly machines: readonly (JudgedMachine & { readonly zone: string })[];
+  readonly machines: readonly (PreflightMachine & { readonly zone: string })[];
   readonly count: number;
   readonly nodePort: number;
 }

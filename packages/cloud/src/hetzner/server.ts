@@ -16,7 +16,7 @@ export function describeServer(server: Server, now: number): Instance {
   const host = isAttached ? [...privateIps, ...publicIps][0] : undefined;
   const port = server.labels[bookKeys.port];
   const createdAt = Date.parse(server.created);
-  const state = stateOf(server, now - createdAt);
+  const state = toInstanceState(server, now - createdAt);
   return {
     id: String(server.id) as InstanceId,
     name: server.labels[labelKeys.node] ?? server.name,
@@ -33,7 +33,7 @@ export function describeServer(server: Server, now: number): Instance {
   };
 }
 
-function stateOf(server: Server, ageMs: number): InstanceState {
+function toInstanceState(server: Server, ageMs: number): InstanceState {
   const isStopped = server.labels[bookKeys.power] === "off";
   switch (server.status) {
     case "running":
@@ -55,7 +55,7 @@ function stateOf(server: Server, ageMs: number): InstanceState {
 const firstAddress = (network: string): string => network.replace(/::\/64$/, "::1");
 
 /** Is it a server that Aether made for this cluster? */
-export const isOf = (server: Server, cluster: string): boolean => carries(server.labels, clusterLabels(cluster));
+export const belongsToCluster = (server: Server, cluster: string): boolean => carries(server.labels, clusterLabels(cluster));
 
 /** Ids are numbers of the vendor's, never given twice. Null for what cannot be one. */
 export const serverId = (id: InstanceId): number | null => (/^[1-9]\d{0,14}$/.test(id) ? Number(id) : null);

@@ -9,7 +9,7 @@ import { asAnswer, remedies } from "./failure.ts";
 import type { HostInstances } from "./instances.ts";
 import { daemonOn, dialFrom, dialFromHere, listenOn, routeOf, type Listener } from "./port-checks.ts";
 import { isOn } from "./power.ts";
-import { judgeFacts } from "./verdicts.ts";
+import { checkHostFacts } from "./verdicts.ts";
 
 export const hostCheckNames: readonly string[] = [
   "login",
@@ -77,7 +77,7 @@ async function examine(instances: HostInstances, host: Host, listens: boolean): 
   const expected = { arch: host.bundle === null ? process.arch : null, installations: await instances.records(), otherHosts };
   const checks = [
     passed("login", `ssh ${host.login}`),
-    ...judgeFacts(facts, expected),
+    ...checkHostFacts(facts, expected),
     ...(host.bundle === null ? [] : [checkBundle(host.bundle)]),
     ...(host.powerCommand === null ? [] : [await checkPower(instances, host)]),
   ];

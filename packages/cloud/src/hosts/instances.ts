@@ -12,7 +12,7 @@ import { asAnswer, fault } from "./failure.ts";
 import { changeInstallations, nodeOf, parseClaim, readInstallations, type Installation } from "./installations.ts";
 import type { Logins } from "./logins.ts";
 import { dialFromHere } from "./port-checks.ts";
-import { isOn, switchHost } from "./power.ts";
+import { isOn, setHostPower } from "./power.ts";
 import { plainLines, type Environment } from "./program.ts";
 import {
   asOwner,
@@ -147,9 +147,9 @@ export class HostInstances {
   /** Of the whole machine; Unsupported without its power_command. */
   async power(id: string, action: PowerAction, signal: AbortSignal): Promise<void> {
     const host = this.hostNamed((await this.#recordOf(id)).host);
-    if (action !== "start") await switchHost(host, action === "stop-hard" ? "off" : "soft", this.options, signal);
+    if (action !== "start") await setHostPower(host, action === "stop-hard" ? "off" : "soft", this.options, signal);
     if (action !== "start" && action !== "reboot") return;
-    await switchHost(host, "on", this.options, signal);
+    await setHostPower(host, "on", this.options, signal);
     if (host.login !== null) await this.service(id, "start");
   }
 

@@ -29,7 +29,7 @@ export async function isOn(host: Host, env: Environment): Promise<boolean> {
 }
 
 /** Resolves when the host is seen off, or on and taking logins. */
-export async function switchHost(
+export async function setHostPower(
   host: Host,
   word: "on" | "soft" | "off",
   { env, logins }: { readonly env: Environment; readonly logins: Logins },

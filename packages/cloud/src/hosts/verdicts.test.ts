@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { HostFacts } from "./facts.ts";
-import { judgeFacts } from "./verdicts.ts";
+import { checkHostFacts } from "./verdicts.ts";
 
 const fit: HostFacts = {
   system: "Debian GNU/Linux 12 (bookworm)",
@@ -41,7 +41,7 @@ it.each<[Partial<HostFacts>, string]>([
   [{ aheadMs: -90_000 }, "clock no"],
   [{ hasBundle: true }, "leftovers warning"],
 ])("a host with %o is judged: %s", (facts, expected) => {
-  const doubts = judgeFacts({ ...fit, ...facts }, { arch: "x64", installations: [], otherHosts: [] }).filter(
+  const doubts = checkHostFacts({ ...fit, ...facts }, { arch: "x64", installations: [], otherHosts: [] }).filter(
     ({ verdict }) => verdict !== "ok",
   );
   expect(doubts.map(({ check, verdict }) => `${check} ${verdict}`).join()).toBe(expected);

@@ -16,8 +16,8 @@ export interface Expected {
   readonly otherHosts: readonly string[];
 }
 
-export const judgeFacts = (facts: HostFacts, expected: Expected): readonly PreflightCheck[] =>
-  [distribution, architecture, systemd, memory, disk, syncTime, clock, leftovers].map((judge) => judge(facts, expected));
+export const checkHostFacts = (facts: HostFacts, expected: Expected): readonly PreflightCheck[] =>
+  [distribution, architecture, systemd, memory, disk, syncTime, clock, leftovers].map((evaluate) => evaluate(facts, expected));
 
 const mib = 1024;
 const gib = 1024 * mib;

@@ -75,7 +75,7 @@ export function makeApiClient(parts: ApiClientParts): ApiClient {
 async function attempt<A>(parts: ApiClientParts, call: ApiCall<A>, clean: Redactor, signal: AbortSignal): Promise<A> {
   const fail = (error: Without<"provider" | "op">): CloudFailure =>
     new CloudFailure({ ...error, provider: parts.provider, op: call.op, message: clean(error.message) });
-  const first = requestOf(parts.base, call);
+  const first = buildRequest(parts.base, call);
   let url = first.url;
   let hasLearned = false;
   for (let redirects = 0; ; redirects += 1) {
@@ -84,10 +84,10 @@ async function attempt<A>(parts: ApiClientParts, call: ApiCall<A>, clean: Redact
     }
     const request = { ...first, url };
     const signed = await parts.signer.sign(request, signal);
-    const response = answerOf(await parts.transport.send(signed, signal), fail);
+    const response = unwrapResponse(await parts.transport.send(signed, signal), fail);
     const remaining = parts.remaining(response);
     if (remaining !== null) parts.limiter.observe(remaining);
-    if (response.status >= 200 && response.status < 300) return call.read(response, readingOf(response, fail));
+    if (response.status >= 200 && response.status < 300) return call.read(response, createReading(response, fail));
     if (response.status >= 300 && response.status < 400) {
       url = redirected(parts.base, request, response, redirects, fail);
       continue;
@@ -106,7 +106,7 @@ async function attempt<A>(parts: ApiClientParts, call: ApiCall<A>, clean: Redact
 
 const toWholeMs = (duration: Duration): number => Math.ceil(toMillis(duration));
 
-function requestOf(base: URL, call: ApiCall<unknown>): HttpRequest {
+function buildRequest(base: URL, call: ApiCall<unknown>): HttpRequest {
   const url = new URL(base);
   url.pathname = `${base.pathname.replace(/\/$/, "")}${call.path}`;
   for (const [name, value] of call.query ?? []) url.searchParams.append(name, value);
@@ -115,7 +115,7 @@ function requestOf(base: URL, call: ApiCall<unknown>): HttpRequest {
   return { method: call.method, url, headers, body: call.body?.bytes ?? null };
 }
 
-function answerOf(outcome: Outcome, fail: (error: Without<"provider" | "op">) => CloudFailure): HttpResponse {
+function unwrapResponse(outcome: Outcome, fail: (error: Without<"provider" | "op">) => CloudFailure): HttpResponse {
   switch (outcome.kind) {
     case "answered":
       return outcome.response;
@@ -145,7 +145,7 @@ function redirected(
   return target;
 }
 
-function readingOf(response: HttpResponse, fail: (error: Without<"provider" | "op">) => CloudFailure): Reading {
+function createReading(response: HttpResponse, fail: (error: Without<"provider" | "op">) => CloudFailure): Reading {
   const { status } = response;
   return {
     cut: (message) => fail({ _tag: "Transient", maybeApplied: true, status, message }),

@@ -28,9 +28,9 @@ export function redactor(confidential: readonly Redacted[]): Redactor {
 
 /** The longest first: a word of a value must not break up the value before it is found whole. */
 const orderedForms = (confidential: readonly Redacted[]): readonly string[] =>
-  [...new Set(confidential.flatMap((secret) => formsOf(reveal(secret))))].sort((a, b) => b.length - a.length);
+  [...new Set(confidential.flatMap((secret) => encodedForms(reveal(secret))))].sort((a, b) => b.length - a.length);
 
-function formsOf(value: string): readonly string[] {
+function encodedForms(value: string): readonly string[] {
   if (value === "") return [];
   const words = value.split(/[\s"'`=,;:{}()[\]<>]+/).filter((word) => word.length >= wordMin);
   return [value, ...words].flatMap((text) => [text, ...encoded(text)]);

@@ -96,7 +96,7 @@ async function ensure(
   return exclusively(parts.dir, name, "ensure", async () => {
     const known = await wholeRecord(parts.dir, name);
     if (known !== null) {
-      const { domains: had, ...life } = lifeOf(known.chain);
+      const { domains: had, ...life } = readValidity(known.chain);
       if (!sameDomains(had, domains)) throw taken(op, `${name} is for ${had.join(", ")}`);
       if (isFresh(life, parts.now())) return describe(known);
       if (!carries(known.labels, labels)) throw taken(op, `${name} is about to end and is not ours to replace`);
@@ -148,7 +148,7 @@ function pemFault({ chain, key }: SignedCertificate): string | null {
   return domainsOf(certificate).length === 0 ? "the certificate is for no DNS name" : null;
 }
 
-function lifeOf(chain: string) {
+function readValidity(chain: string) {
   const certificate = new X509Certificate(chain);
   const [notBefore, notAfter] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
   return { domains: domainsOf(certificate), notBefore, notAfter };
@@ -158,7 +158,7 @@ const domainsOf = ({ subjectAltName = "" }: X509Certificate): readonly string[] 
   subjectAltName.split(", ").flatMap((name) => (name.startsWith("DNS:") ? [name.slice("DNS:".length)] : []));
 
 function describe({ ref, name, chain }: CertificateRecord): ManagedCertificate {
-  const { domains, notAfter } = lifeOf(chain);
+  const { domains, notAfter } = readValidity(chain);
   return { ref, name, domains, state: "ready", notAfter };
 }
 
@@ -204,7 +204,7 @@ function recordIn(text: string): CertificateRecord | null {
     const { format, ref, name, labels, chain } = JSON.parse(text) as Partial<CertificateRecord>;
     if (format !== 1 || typeof ref !== "string" || typeof name !== "string" || typeof chain !== "string") return null;
     if (typeof labels !== "object" || labelFault(labels) !== null) return null;
-    lifeOf(chain);
+    readValidity(chain);
     return { format, ref, name, labels, chain };
   } catch {
     return null;

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { constants } from "node:os";
-import { startOf } from "./process-table.ts";
+import { readStartTime } from "./process-table.ts";
 
 const advice: Partial<Record<NodeJS.Signals, string>> = {
   // LevelDB maps its tables into memory, where a failed read is a signal and not an error.
@@ -34,7 +34,7 @@ export function logFatalSignal(child: ChildProcess, node: string, logFile: strin
 /** Resolves when that line is written for every child that has ended: /proc shows an end before the parent is told. */
 export async function fatalSignalsLogged(): Promise<void> {
   for (const child of children) {
-    if (child.pid === undefined || startOf(child.pid) !== null) continue;
+    if (child.pid === undefined || readStartTime(child.pid) !== null) continue;
     child.ref();
     // A thread that hangs on the disk delays the notice without limit.
     await once(child, "exit", { signal: AbortSignal.timeout(2_000) }).catch(() => child.unref());

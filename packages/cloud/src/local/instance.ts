@@ -8,7 +8,7 @@ import { errnoOf, makeFolder, writeDurably } from "./durable-file.ts";
 import { fault } from "./failure.ts";
 import { logFatalSignal } from "./fatal-signal.ts";
 import { memberRegistryVariable } from "./member-watch.ts";
-import { awaitEnd, findProcess, isAlive, signalProcess, startOf, type ProcessId } from "./process-table.ts";
+import { awaitEnd, findProcess, isAlive, signalProcess, readStartTime, type ProcessId } from "./process-table.ts";
 import { removeRecord, writeRecord, type InstanceRecord } from "./registry.ts";
 
 export interface LocalFolders {
@@ -179,7 +179,7 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
     logFatalSignal(child, record.name, logFile);
     child.unref();
     // Ended already: a start time that no process can have says so, and the log says why.
-    return { pid, start: startOf(pid) ?? "ended" };
+    return { pid, start: readStartTime(pid) ?? "ended" };
   } finally {
     await log.close();
   }
@@ -209,13 +209,13 @@ async function openLog(path: string) {
 
 /** Looks every 20 ms. A Deadline names the state it was found in last. */
 export async function awaitInstance(
-  look: () => Promise<Instance>,
+  poll: () => Promise<Instance>,
   want: readonly InstanceState[],
   withinMs: number,
 ): Promise<Instance> {
   const until = performance.now() + withinMs;
   for (;;) {
-    const instance = await look();
+    const instance = await poll();
     if (want.includes(instance.state)) return instance;
     if (performance.now() >= until) {
       const message = `${instance.name} is ${instance.rawState} after ${withinMs} ms, wanted ${want.join(" or ")}`;

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { isLock, takeLock, type Lock } from "./lock.ts";
-import { isAlive, ownProcess, signalProcess, startOf } from "./process-table.ts";
+import { isAlive, ownProcess, signalProcess, readStartTime } from "./process-table.ts";
 
 describe("the lock between processes", () => {
   let folder: string;
@@ -67,7 +67,7 @@ describe("the process table", () => {
     const me = ownProcess();
     expect(isAlive(me)).toBe(true);
     expect(isAlive({ ...me, start: "00000000-1" })).toBe(false);
-    expect(startOf(2 ** 22 + 1)).toBeNull();
+    expect(readStartTime(2 ** 22 + 1)).toBeNull();
   });
 
   it("sends no signal to a process that only has the same pid", () => {

@@ -38,7 +38,7 @@ export async function takeLock(path: string, purpose: string, waitMs: number): P
 export const isLock = (taken: Lock | Holder): taken is Lock => "release" in taken;
 
 /** Who holds the lock now, without taking it. */
-export const holderOf = (path: string): Promise<Holder | null> => otherHolder(path, "").catch(ifMissing(null));
+export const readLockHolder = (path: string): Promise<Holder | null> => otherHolder(path, "").catch(ifMissing(null));
 
 async function announce(path: string, name: string): Promise<void> {
   for (let tries = 0; ; tries++) {

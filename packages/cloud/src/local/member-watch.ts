@@ -4,7 +4,7 @@ import { readRecord } from "./registry.ts";
 
 export const memberRegistryVariable = "AETHER_LOCAL_MEMBERS";
 
-const [lookMs, looksMin] = [500, 3];
+const [pollMs, pollsMin] = [500, 3];
 
 /** Restarts and upgrades keep the process, and a stop by the provider is recorded before it happens. */
 export async function hasDied(registryDir: string, name: string): Promise<boolean> {
@@ -14,10 +14,10 @@ export async function hasDied(registryDir: string, name: string): Promise<boolea
 
 /** Calls back for as long as it stays dead. */
 export function watchMember(registryDir: string, name: string, onDead: () => void): void {
-  let looks = 0;
-  const look = async (): Promise<void> => {
-    looks = (await hasDied(registryDir, name).catch(() => false)) ? looks + 1 : 0;
-    if (looks >= looksMin) onDead();
+  let polls = 0;
+  const poll = async (): Promise<void> => {
+    polls = (await hasDied(registryDir, name).catch(() => false)) ? polls + 1 : 0;
+    if (polls >= pollsMin) onDead();
   };
-  setInterval(() => void look(), lookMs).unref();
+  setInterval(() => void poll(), pollMs).unref();
 }

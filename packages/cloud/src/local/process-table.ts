@@ -14,7 +14,7 @@ export interface ProcessId {
 const bootId = (): string => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").slice(0, 8);
 
 /** When the process with this pid started, or null if there is none. A zombie is none: it only waits to be reaped. */
-export function startOf(pid: number): string | null {
+export function readStartTime(pid: number): string | null {
   let stat: string;
   try {
     stat = readFileSync(`/proc/${pid}/stat`, "utf8");
@@ -30,13 +30,13 @@ export function startOf(pid: number): string | null {
 
 /** This very process. */
 export function ownProcess(): ProcessId {
-  const start = startOf(process.pid);
+  const start = readStartTime(process.pid);
   if (start === null) throw new Error("/proc does not show this process");
   return { pid: process.pid, start };
 }
 
 export function isAlive({ pid, start }: ProcessId): boolean {
-  const found = startOf(pid);
+  const found = readStartTime(pid);
   return found === null ? start.startsWith(`${bootId()}-`) && isHidden(pid) : found === start;
 }
 
@@ -82,7 +82,7 @@ export function findProcess(args: readonly [string, string], environment: string
   for (const name of readdirSync("/proc")) {
     if (!/^\d+$/.test(name)) continue;
     const pid = Number(name);
-    const start = readProc(pid, "cmdline").includes(wanted) ? startOf(pid) : null;
+    const start = readProc(pid, "cmdline").includes(wanted) ? readStartTime(pid) : null;
     if (start !== null && readProc(pid, "environ").split("\0").includes(environment)) return { pid, start };
   }
   return null;

@@ -5,7 +5,7 @@
 import { make as redact } from "effect/Redacted";
 import { asEffect, CloudFailure } from "../contract/failure.ts";
 import type { ProviderName, SecretRef, Secrets, SecretValue } from "../contract/provider.ts";
-import { fieldOf, secretPathGrammar } from "./secret-field.ts";
+import { extractField, secretPathGrammar } from "./secret-field.ts";
 
 export const secretVariable = (path: string): string => `AETHER_SECRET_${path.toUpperCase().replaceAll(/[^A-Z0-9]/g, "_")}`;
 
@@ -51,7 +51,7 @@ function readOne(env: Readonly<Record<string, string | undefined>>, ref: SecretR
   if (ref.version !== undefined) return { fault: `${ref.path}@${ref.version}: variables have no versions` };
   const text = env[variable];
   if (text === undefined || text === "") return { fault: `${ref.path}: ${variable} is not set` };
-  const value = ref.field === undefined ? text : fieldOf(text, ref.field);
+  const value = ref.field === undefined ? text : extractField(text, ref.field);
   return value === null
     ? { fault: `${ref.path}#${ref.field ?? ""}: ${variable} is no JSON with that field` }
     : { value: redact(value) };

@@ -6,7 +6,7 @@ import { make as redact, value as reveal } from "effect/Redacted";
 import { asEffect, CloudFailure, type Without } from "../contract/failure.ts";
 import { inTurns } from "../contract/in-turns.ts";
 import type { CloudError, ProviderName, SecretRef, Secrets, SecretValue } from "../contract/provider.ts";
-import { fieldOf, secretPathGrammar } from "./secret-field.ts";
+import { extractField, secretPathGrammar } from "./secret-field.ts";
 
 export interface NamedVault {
   readonly provider: ProviderName;
@@ -56,7 +56,7 @@ async function resolveAll(vault: NamedVault, refs: readonly SecretRef[], signal:
     atOnce,
   );
   const found = new Map(wanted.map((ref, at) => [keyOf(ref), read[at]]));
-  const values = refs.map((ref) => valueOf(vault, ref, found.get(keyOf(ref))));
+  const values = refs.map((ref) => extractValue(vault, ref, found.get(keyOf(ref))));
   const missing = values.flatMap((one) => ("error" in one ? [one] : []));
   const [first] = missing.toSorted((a, b) => order.indexOf(a.error._tag) - order.indexOf(b.error._tag));
   if (first === undefined) return values.flatMap((one) => ("error" in one ? [] : [one]));
@@ -91,10 +91,10 @@ async function readOne(vault: NamedVault, ref: SecretRef, signal: AbortSignal): 
   }
 }
 
-function valueOf(vault: NamedVault, ref: SecretRef, secret: SecretValue | Missing | undefined): SecretValue | Missing {
+function extractValue(vault: NamedVault, ref: SecretRef, secret: SecretValue | Missing | undefined): SecretValue | Missing {
   if (secret === undefined) throw new Error("every secret asked for was read");
   if ("error" in secret || ref.field === undefined) return secret;
-  const value = fieldOf(reveal(secret.value), ref.field);
+  const value = extractField(reveal(secret.value), ref.field);
   if (value !== null) return { ...secret, value: redact(value) };
   const text = `${keyOf(ref)}#${ref.field}: it is no JSON with that field`;
   return { error: failure(vault, { _tag: "NotFound", eventual: false, message: text }).error, text };

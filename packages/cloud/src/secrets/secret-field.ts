@@ -6,7 +6,7 @@ import { quoteAlteredNumbers } from "@aether/core/internal/kernel/json-numbers";
 export const secretPathGrammar = /^[A-Za-z0-9][A-Za-z0-9_./-]{0,255}$/;
 
 /** A text, or a number or truth as it is written, at a dotted path in JSON; null when it is no JSON or has no such field. */
-export function fieldOf(text: string, field: string): string | null {
+export function extractField(text: string, field: string): string | null {
   let at: unknown;
   try {
     JSON.parse(text);

@@ -102,7 +102,7 @@ export class VaultClient {
     if (token !== null || answer.status === 400) fellows?.note(credentials, token === null);
     if (token !== null) return (this.#token = token);
     if (answer.status >= 500 || answer.status === 429) throw this.#failureOf(answer);
-    const said = wordsOf(answer).replaceAll(id, "…");
+    const said = formatErrors(answer).replaceAll(id, "…");
     const message = `Vault refuses the login at auth/${authMount} (${said}); check role ID, secret ID and namespace`;
     if (answer.status !== 400) throw this.#unavailable(answer.status === 403 ? `${message}. ${lockoutRemedy}` : message);
     this.#refused = { secretId: id, message, until: this.#now() + refusedPauseMs };
@@ -162,7 +162,7 @@ export class VaultClient {
     try {
       const limits = { withinMs: answerMs, bytesMax: answerBytesMax, signal, pool: this.#pool };
       const answer = await exchange(`${url}/v1/${path}`, { method, headers, body: body && JSON.stringify(body), ca, ...limits });
-      return { status: answer.status, body: bodyOf(answer.body) };
+      return { status: answer.status, body: parseBody(answer.body) };
     } catch (error) {
       const { code = "", message } = error as NodeJS.ErrnoException;
       const cause = code === "ETIMEDOUT" || signal?.aborted === true ? `no answer in ${answerMs / 1_000} s` : message || code;
@@ -173,7 +173,7 @@ export class VaultClient {
   }
 
   #failureOf(answer: Answer): CloudFailure {
-    const [{ status, body }, said] = [answer, wordsOf(answer)];
+    const [{ status, body }, said] = [answer, formatErrors(answer)];
     if (status === 403)
       return this.#failure({ _tag: "Auth", kind: "forbidden", status, message: "the role's policy does not allow reading it" });
     if (status === 400) return this.#failure({ _tag: "Invalid", status, message: said });
@@ -202,7 +202,7 @@ export class VaultClient {
 }
 
 /** What is no JSON object counts as empty: a parser's message would repeat it. */
-function bodyOf(bytes: Buffer): Answer["body"] {
+function parseBody(bytes: Buffer): Answer["body"] {
   try {
     return Object(JSON.parse(bytes.toString(), asWritten)) as Answer["body"];
   } catch {
@@ -216,7 +216,7 @@ function asWritten(_key: string, value: unknown, { source }: { readonly source?:
   return typeof value === "number" && source !== undefined && String(value) !== source ? rawJSON(source) : value;
 }
 
-function wordsOf({ status, body }: Answer): string {
+function formatErrors({ status, body }: Answer): string {
   const lines = [body.errors, body.warnings].flat().filter((line) => typeof line === "string");
   return (
     lines

@@ -5,7 +5,7 @@ import { make as redact } from "effect/Redacted";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { Clock } from "../http/clock.ts";
 import { clusterLabels, nodeLabels } from "../contract/labels.ts";
-import { machineOf, zonesOf } from "../contract/machine.ts";
+import { buildMachineSpec, zonesOf } from "../contract/machine.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { CloudError, CloudProvider, InstanceId, InstanceSpec, PowerAction } from "../contract/provider.ts";
 import { sweepInstances } from "../sweep.ts";
@@ -33,7 +33,7 @@ export function smokeSpec(settings: CloudSettings): InstanceSpec {
     key: { cluster: smokeCluster.name, node, attempt: 1 },
     name: node,
     address: "*:7400",
-    machine: machineOf(settings, { zone, size: settings.instanceType }),
+    machine: buildMachineSpec(settings, { zone, size: settings.instanceType }),
     labels: nodeLabels(smokeCluster, node),
     userData: redact("#cloud-config\n{}\n"),
   };
@@ -76,7 +76,7 @@ type Step = readonly [name: string, run: () => Promise<string>];
 
 interface SmokeRun extends SmokeParts {
   readonly run: <A>(effect: Effect<A, CloudError>) => Promise<A>;
-  readonly shows: (what: string, look: () => Promise<boolean>) => Promise<void>;
+  readonly shows: (what: string, poll: () => Promise<boolean>) => Promise<void>;
   readonly becomes: (state: "running" | "stopped") => Promise<string>;
   /** Empty until `ensure` has given it. */
   id: InstanceId;
@@ -88,14 +88,14 @@ function steps(parts: SmokeParts): readonly Step[] {
   const smokeRun: SmokeRun = {
     ...parts,
     run,
-    shows: async (what, look) => {
+    shows: async (what, poll) => {
       const timing = { everyMs: 1_000, withinMs: 60_000 };
-      claim((await pollUntil(clock, timing, signal, async () => (await look()) || null)) !== null, what);
+      claim((await pollUntil(clock, timing, signal, async () => (await poll()) || null)) !== null, what);
     },
     becomes: async (state) => (await run(provider.compute.awaitState(smokeRun.id, [state], minutes(5)))).rawState,
     id: "" as InstanceId,
   };
-  return [...making(smokeRun), ...looking(smokeRun), ...ending(smokeRun)];
+  return [...making(smokeRun), ...readOnlySteps(smokeRun), ...ending(smokeRun)];
 }
 
 function claim(isSo: boolean, what: string): void {
@@ -130,7 +130,7 @@ function making(smokeRun: SmokeRun): readonly Step[] {
   ];
 }
 
-function looking(smokeRun: SmokeRun): readonly Step[] {
+function readOnlySteps(smokeRun: SmokeRun): readonly Step[] {
   const { run, shows } = smokeRun;
   const { compute, discovery } = smokeRun.provider;
   const get = async (): Promise<string> => {

@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { cloudNames } from "@aether/core/internal/config/cloud-settings";
 import { toMillis } from "effect/Duration";
 import { CloudFailure } from "../contract/failure.ts";
-import { processSeams, providerOf } from "../provider-of.ts";
+import { processSeams, createProvider } from "../create-provider.ts";
 import { smoke, smokeCluster, smokeWithin } from "./run.ts";
 import { smokeSettings } from "./settings.ts";
 
@@ -42,7 +42,7 @@ async function main(args: readonly string[], env: NodeJS.ProcessEnv): Promise<nu
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, interrupt);
   try {
     const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(toMillis(smokeWithin))]);
-    const provider = providerOf({ settings, cluster: smokeCluster.name, env, seams });
+    const provider = createProvider({ settings, cluster: smokeCluster.name, env, seams });
     const holds = await smoke({
       provider,
       settings,

@@ -4,7 +4,7 @@ import * as HttpApiGroup from "effect/http-api/HttpApiGroup";
 import * as HttpApiMiddleware from "effect/http-api/HttpApiMiddleware";
 import * as OpenApi from "effect/http-api/OpenApi";
 import type { Route, RouteGroup } from "../kernel/route.ts";
-import { endpointOf } from "./endpoint.ts";
+import { buildEndpoint } from "./endpoint.ts";
 import { Invalid } from "./problem.ts";
 import { routeGroups } from "./routes.ts";
 
@@ -23,11 +23,11 @@ const about = OpenApi.annotations({
 });
 
 /** By default without the raw routes, which are served beside HttpApi. */
-export function httpApiOf(groups: readonly RouteGroup[], includes = (route: Route): boolean => route.raw === undefined) {
+export function buildHttpApi(groups: readonly RouteGroup[], includes = (route: Route): boolean => route.raw === undefined) {
   const [first, ...others] = groups.flatMap(({ name, description, routes }) => {
     const [one, ...more] = Object.entries(routes)
       .filter(([, route]) => includes(route))
-      .map(([key, route]) => endpointOf(key, route));
+      .map(([key, route]) => buildEndpoint(key, route));
     if (one === undefined) return [];
     return [
       HttpApiGroup.make(name)
@@ -43,7 +43,7 @@ export function httpApiOf(groups: readonly RouteGroup[], includes = (route: Rout
 }
 
 /** What the daemon serves through HttpApi. */
-export const AetherApi = httpApiOf(routeGroups);
+export const AetherApi = buildHttpApi(routeGroups);
 
 /** With the raw routes that have a schema: what /openapi.json says. */
-export const DocumentedApi = httpApiOf(routeGroups, (route) => route.success !== undefined);
+export const DocumentedApi = buildHttpApi(routeGroups, (route) => route.success !== undefined);

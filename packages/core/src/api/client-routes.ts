@@ -380,7 +380,7 @@ export interface DeclaredGroups {
   backups: typeof import("../cluster/backup-job/routes.ts").backupRoutes;
   repository: typeof import("../cluster/backup-job/routes.ts").repositoryRoutes;
   managedAgents: typeof import("../cluster/cloud-instance/managed-agent-routes.ts").managedAgentRoutes;
-  instances: typeof import("../cluster/cloud-instance-condition/routes.ts").fleetRoutes;
+  instances: typeof import("../cluster/cloud-instance-condition/routes.ts").cloudInstanceRoutes;
   operators: typeof import("../identity/operator/routes.ts").operatorRoutes;
   upgrades: typeof import("../cluster/upgrade/routes.ts").upgradeRoutes;
   bundles: typeof import("../cluster/upgrade/routes.ts").bundleRoutes;

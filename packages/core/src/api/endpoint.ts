@@ -12,7 +12,7 @@ type Untyped = Schema.Codec<unknown, never>;
 /** The index of an entry: the answer is of the world as it was then. */
 const pastQuery = { at: Schema.optionalKey(wholeNumber(0, Number.MAX_SAFE_INTEGER)) };
 
-export function endpointOf(key: string, route: Route) {
+export function buildEndpoint(key: string, route: Route) {
   const { params, query, payload, raw } = route;
   const path = fillPath(route.path, (name) => `:${name}`) as Route["path"];
   const schemas = {
@@ -20,19 +20,19 @@ export function endpointOf(key: string, route: Route) {
     query: route.read === undefined && route.list === undefined ? query : { ...query, ...pastQuery },
     headers: route.headers ?? (route.command === undefined ? undefined : writeHeaders),
     payload: raw === undefined || payload === undefined ? payload : encodedAs("application/octet-stream", payload),
-    success: successOf(route),
+    success: successSchema(route),
   };
   // The route's own type has checked its schemas against its functions.
   const options = { ...(schemas as unknown as Record<keyof typeof schemas, Untyped>), error: Problems };
   return HttpApiEndpoint.make(route.method as "POST")(key, path, options)
-    .annotateMerge(says(route.summary, route.description))
+    .annotateMerge(documentation(route.summary, route.description))
     .annotate(OpenApi.Override, { "x-roles": route.roles, ...(route.tenants && { "x-tenants": route.tenants }) });
 }
 
-export const says = (summary: string, description = "") =>
+export const documentation = (summary: string, description = "") =>
   OpenApi.annotations(description === "" ? { summary } : { summary, description });
 
-function successOf({ success = Schema.Unknown, etag, raw }: Route): Schema.Top {
+function successSchema({ success = Schema.Unknown, etag, raw }: Route): Schema.Top {
   if (raw !== undefined) return encodedAs(raw, success);
   return etag === true ? HttpApiSchema.WithHeaders(success, { etag: Schema.String }) : success;
 }

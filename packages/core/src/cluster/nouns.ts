@@ -2,8 +2,8 @@ import type { Domain } from "../kernel/domain.ts";
 import { agentToken } from "./agent-token/agent-token.ts";
 import { agent } from "./agent/agent.ts";
 import { backup } from "./backup-job/backup.ts";
-import { instanceCondition } from "./cloud-instance-condition/instance-condition.ts";
-import { instance } from "./cloud-instance/instance.ts";
+import { cloudInstanceCondition } from "./cloud-instance-condition/instance-condition.ts";
+import { cloudInstance } from "./cloud-instance/instance.ts";
 import { cluster } from "./cluster/cluster.ts";
 import { generation } from "./generation/generation.ts";
 import { node } from "./member/node.ts";
@@ -11,5 +11,5 @@ import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
 
 export const clusterDomain: Domain = {
-  nouns: [cluster, node, setting, backup, instance, instanceCondition, upgrade, agentToken, agent, generation],
+  nouns: [cluster, node, setting, backup, cloudInstance, cloudInstanceCondition, upgrade, agentToken, agent, generation],
 };

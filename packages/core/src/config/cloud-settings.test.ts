@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { cloudNames, cloudSettingsOf, type CloudName, type CloudSettings } from "./cloud-settings.ts";
+import { cloudNames, parseCloudSettings, type CloudName, type CloudSettings } from "./cloud-settings.ts";
 import { parseClusterFile, redactConfiguration } from "./cluster-file.ts";
 
 const fixture = (name: string): string => readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters", name), "utf8");
@@ -55,7 +55,7 @@ describe("the settings of a cloud", () => {
     expect(c.machines).toMatchObject({ provider, healAfterMs: 600_000, nodePort: 7400 });
     expect(c.machines?.bundleUrl).toMatch(/#sha256=/);
     const stored: unknown = JSON.parse(JSON.stringify(redactConfiguration(c)));
-    expect(cloudSettingsOf(stored)).toEqual(c.machines);
+    expect(parseCloudSettings(stored)).toEqual(c.machines);
   });
 
   it("of the page about clouds are what it says", () => {
@@ -66,7 +66,12 @@ describe("the settings of a cloud", () => {
 
   it("are none for a local cluster, and for a row that tells nothing", () => {
     expect(read('[cluster]\nname = "a"\n[cloud]\nprovider = "local"\n').machines).toBeNull();
-    expect([{}, null, { note: "kept" }, { cloud: { provider: "local" } }].map(cloudSettingsOf)).toEqual([null, null, null, null]);
+    expect([{}, null, { note: "kept" }, { cloud: { provider: "local" } }].map(parseCloudSettings)).toEqual([
+      null,
+      null,
+      null,
+      null,
+    ]);
   });
 
   it("take from the environment what the file leaves out, for its provider alone, and the log has it then", () => {
@@ -74,7 +79,7 @@ describe("the settings of a cloud", () => {
     const outside = { AETHER_BUNDLE_URL: bundle, GOOGLE_CLOUD_PROJECT: "fleet-one", AZURE_RESOURCE_GROUP: "other" };
     const gcp = read(fileOf("gcp"), outside);
     expect(gcp.machines).toMatchObject({ bundleUrl: bundle, gcp: { project: "fleet-one" } });
-    expect(cloudSettingsOf(redactConfiguration(gcp))).toEqual(gcp.machines);
+    expect(parseCloudSettings(redactConfiguration(gcp))).toEqual(gcp.machines);
     expect(read(fileOf("gcp", "", '[gcp]\nproject = "fleet-two"\n'), outside).machines?.gcp.project).toBe("fleet-two");
     expect(read(fileOf("aws"), outside).machines?.gcp.project).toBeUndefined();
     expect(read('[cluster]\nname = "a"\n[cloud]\nprovider = "local"\n', outside).machines).toBeNull();

@@ -49,7 +49,7 @@ export interface CloudSections {
 }
 
 /** Null outside of clouds, and where region or instance type are missing. */
-export function settingsOf(file: CloudSections): CloudSettings | null {
+export function toCloudSettings(file: CloudSections): CloudSettings | null {
   const { provider, region, instance_type: instanceType } = file.cloud;
   if (!isCloud(provider) || region === undefined || instanceType === undefined) return null;
   const { heal_after: heal, node_credentials: credentials } = file.cloud;
@@ -77,7 +77,7 @@ export function settingsOf(file: CloudSections): CloudSettings | null {
 
 type Stored = Readonly<Record<string, string | number | boolean | readonly string[]>>;
 
-/** The sections as they are stored, with the file's keys; {@link cloudSettingsOf} reads them again. What is unset is left out. */
+/** The sections as they are stored, with the file's keys; {@link parseCloudSettings} reads them again. What is unset is left out. */
 export function storedSections(settings: CloudSettings): Readonly<Record<string, Stored>> {
   const { provider, bundleUrl, image, loadBalancer, healAfterMs } = settings;
   const cloudSection = {
@@ -118,11 +118,11 @@ const [noHetzner, noAws, noGcp, noAzure] = [hetzner, aws, gcp, azure].map((secti
  * The settings in a cluster's row (`row.configuration`), which `redactConfiguration` wrote. Null when the cluster is local, or was
  * initialised without a configuration that tells.
  */
-export function cloudSettingsOf(configuration: unknown): CloudSettings | null {
+export function parseCloudSettings(configuration: unknown): CloudSettings | null {
   const stored = decodeStored(configuration);
   if (Result.isFailure(stored)) return null;
   const { hetzner: h = noHetzner, aws: a = noAws, gcp: g = noGcp, azure: z = noAzure } = stored.success;
-  return settingsOf({ cloud: stored.success.cloud, hetzner: h, aws: a, gcp: g, azure: z });
+  return toCloudSettings({ cloud: stored.success.cloud, hetzner: h, aws: a, gcp: g, azure: z });
 }
 
 /** Keys of `[cloud]` and of vendors' sections that an environment variable fills in where the file has none. */

@@ -8,13 +8,13 @@ import * as Schema from "effect/Schema";
 import type { Provider } from "../kernel/grammar.ts";
 import { durationText, type BackupSettings } from "./backup-settings.ts";
 import { cloudFaults, withEnvironment, type RuleFault } from "./cloud-rules.ts";
-import { cloudNames, settingsOf, storedSections, type CloudSettings } from "./cloud-settings.ts";
+import { cloudNames, toCloudSettings, storedSections, type CloudSettings } from "./cloud-settings.ts";
 import { ClusterReader, exampleLine, findKeyDoc, valueAt } from "./cluster-reader.ts";
 import { ClusterFile } from "./cluster-schema.ts";
 import { hostsFaults } from "./hosts-rules.ts";
-import { hostOf, storedHosts, type HostsSettings } from "./hosts-settings.ts";
+import { toHost, storedHosts, type HostsSettings } from "./hosts-settings.ts";
 import type { MemberRoles } from "./member-roles.ts";
-import { backupOf, timingOf } from "./member-settings.ts";
+import { toBackupSettings, timingOf } from "./member-settings.ts";
 import { keyLimits } from "./toml/positions.ts";
 import { timingFault, type RaftTiming } from "./raft-timing.ts";
 import type { ReferenceSources } from "./references.ts";
@@ -70,7 +70,7 @@ export function parseClusterFile(text: string, sources: ReferenceSources): Clust
   ];
   for (const { path, message, expected } of ruleFaults) reader.fault(path, message, expected);
   if (file === undefined || reader.faults.length > 0) return { errors: locateFaults(reader.faults, positions) };
-  return { ok: configurationOf(file, reader.references) };
+  return { ok: buildConfiguration(file, reader.references) };
 }
 
 /** Clouds need to know where and what; a cluster that outlives this computer needs a secret that does. */
@@ -113,11 +113,11 @@ function checkAgents(tree: Table): readonly RuleFault[] {
   return [{ path, message: "member_agents contradicts [members] agents", expected: "only [members] agents" }];
 }
 
-function configurationOf(file: ClusterFile, references: Readonly<Record<string, string>>): ClusterConfiguration {
+function buildConfiguration(file: ClusterFile, references: Readonly<Record<string, string>>): ClusterConfiguration {
   const secret = file.security.cluster_secret;
   const token = file.backup.remote_token;
   const { node_port: nodePort, bundle_url: bundleUrl = null } = file.cloud;
-  const inventory = file.hosts.map((entry) => hostOf(entry, nodePort));
+  const inventory = file.hosts.map((entry) => toHost(entry, nodePort));
   const isOffByOlderKey = file.cloud.provider === "local" && file.local.member_agents === false;
   const members = { ...(isOffByOlderKey && { agents: false }), ...file.members };
   return {
@@ -125,7 +125,7 @@ function configurationOf(file: ClusterFile, references: Readonly<Record<string, 
     ...(Object.keys(members).length > 0 && { members }),
     cloud: { provider: file.cloud.provider, region: file.cloud.region ?? null, instanceType: file.cloud.instance_type ?? null },
     security: { clusterSecret: secret === undefined ? null : Redacted.make(secret, { label: "cluster_secret" }) },
-    machines: settingsOf(file),
+    machines: toCloudSettings(file),
     ...(file.cloud.provider === "hosts" ? { hosts: { inventory, nodePort, bundleUrl } } : {}),
     local: {
       basePort: file.local.base_port ?? null,
@@ -135,7 +135,7 @@ function configurationOf(file: ClusterFile, references: Readonly<Record<string, 
     raft: timingOf(file.raft),
     history: file.history,
     backup: {
-      ...backupOf(file.backup),
+      ...toBackupSettings(file.backup),
       remoteToken: token === undefined ? null : Redacted.make(token, { label: "remote_token" }),
     },
     references,

@@ -1,7 +1,7 @@
 /** What the entries of `[[hosts]]` say about each other and about the rest of the cluster file. */
 import type { RuleFault } from "./cloud-rules.ts";
 import type { ClusterFile } from "./cluster-schema.ts";
-import { hostOf, type Host } from "./hosts-settings.ts";
+import { toHost, type Host } from "./hosts-settings.ts";
 
 /** The keys of `[cloud]` that mean something for machines that exist already. */
 export const cloudKeysOfHosts: readonly string[] = ["provider", "node_port", "bundle_url"];
@@ -25,7 +25,7 @@ export function hostsFaults({ cluster, cloud, hosts }: ClusterFile, cloudKeys: r
     fault(["hosts"], `the cluster's size is ${cluster.size}, and the number of hosts is ${hosts.length}`, expected);
     return faults;
   }
-  const inventory = hosts.map((entry) => hostOf(entry, cloud.node_port));
+  const inventory = hosts.map((entry) => toHost(entry, cloud.node_port));
   for (const [at, host] of inventory.entries()) {
     const key = repeatedKey(host, inventory.slice(0, at));
     if (key !== null) fault(["hosts", at, key], `an earlier host has the same ${key}`, `another ${key} for each host`);

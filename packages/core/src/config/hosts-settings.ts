@@ -28,7 +28,7 @@ export interface HostsSettings {
 }
 
 /** Of an entry that the Schema has accepted. */
-export function hostOf(entry: typeof hosts.Type, nodePort: number): Host {
+export function toHost(entry: typeof hosts.Type, nodePort: number): Host {
   const whole = (text: unknown): string => withPort(String(text), nodePort) ?? "";
   const address = whole(entry.address);
   return {

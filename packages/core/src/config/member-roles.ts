@@ -12,7 +12,7 @@ type Stored = {
 } | null;
 
 /** The feature level at which members know the section. */
-export const memberRolesLevel = 6;
+export const memberRolesFeatureLevel = 6;
 
 const hasOlderKey = (stored: Stored): boolean => stored?.cloud?.provider === "local" && stored.local?.member_agents === true;
 

@@ -16,13 +16,13 @@ const { raft, history, backup } = ClusterFile.fields;
 const decode = Schema.decodeUnknownResult(Schema.Struct({ raft, history, backup }), { onExcessProperty: "ignore" });
 
 /** Of what `redactConfiguration` wrote; null when it does not tell. */
-export function memberSettingsOf(configuration: unknown): MemberSettings | null {
+export function parseMemberSettings(configuration: unknown): MemberSettings | null {
   const found = decode(configuration);
   if (Result.isFailure(found)) return null;
   return {
     raft: timingOf(found.success.raft),
     history: found.success.history,
-    backup: backupOf(found.success.backup),
+    backup: toBackupSettings(found.success.backup),
   };
 }
 
@@ -32,7 +32,7 @@ export const timingOf = (file: ClusterFile["raft"]): RaftTiming => ({
   heartbeatTicks: file.heartbeat_ticks,
 });
 
-export const backupOf = (file: ClusterFile["backup"]): BackupSettings => ({
+export const toBackupSettings = (file: ClusterFile["backup"]): BackupSettings => ({
   enabled: file.enabled,
   intervalMs: parseDuration(file.interval),
   debounceMs: parseDuration(file.debounce),

@@ -1,7 +1,7 @@
 /** The daemon's configuration: JSON from `aetherd --config FILE` or the environment AETHER_NODE_CONFIG. */
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
-import { faultsOf } from "../kernel/define.ts";
+import { formatIssues } from "../kernel/define.ts";
 import { Address, between, ClusterId, ClusterName, matching, MemberId, NodeName } from "../kernel/fields.ts";
 import { parseJson } from "../kernel/json.ts";
 import { backupDefaults, backupRanges, remoteCaGrammar, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
@@ -42,7 +42,7 @@ const Backup = Schema.Struct({
 
 const SecretFile = matching(/^file:.+$/s, '"file:" and the path of a file that only the daemon may read');
 /** What a member of a cluster in a cloud needs in order to make and end machines. */
-const Fleet = Schema.Struct({
+const ProvisioningSettings = Schema.Struct({
   clusterSecret: SecretFile,
   /** A JSON object of environment variables, e.g. HCLOUD_TOKEN; null where the machine's own identity is enough. */
   providerEnv: orDefault(Schema.NullOr(SecretFile), null),
@@ -66,7 +66,7 @@ export const NodeFile = Schema.Struct({
   raft: orDefault(Raft, {}),
   history: orDefault(Schema.Struct({ keep: ranged(keepRange, keepDefault) }), {}),
   backup: orDefault(Backup, {}),
-  fleet: orDefault(Schema.NullOr(Fleet), null),
+  fleet: orDefault(Schema.NullOr(ProvisioningSettings), null),
 });
 export type NodeFile = typeof NodeFile.Type;
 
@@ -79,5 +79,5 @@ export function parseNodeFile(text: string): NodeFileParsed {
   const input = parseJson(text);
   if (input === undefined) return { errors: ["the text is not JSON"] };
   const result = decode(input);
-  return Result.isSuccess(result) ? { ok: result.success } : { errors: faultsOf(result.failure.issue) };
+  return Result.isSuccess(result) ? { ok: result.success } : { errors: formatIssues(result.failure.issue) };
 }

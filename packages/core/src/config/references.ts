@@ -127,11 +127,11 @@ function fromSecrets(text: string, sources: ReferenceSources): string | Referenc
 /** Null when the secret is there and has no such field. */
 function keptHere({ path, field }: SecretReference, sources: ReferenceSources): string | null | undefined {
   const text = own(sources.env, secretVariable(path)) ?? sources.readSecret(path)?.replace(/\r?\n$/, "");
-  return text === undefined || field === undefined ? text : fieldOf(text, field);
+  return text === undefined || field === undefined ? text : extractField(text, field);
 }
 
 /** A text, or a number or truth as text, at a dotted path in JSON. */
-function fieldOf(text: string, field: string): string | null {
+function extractField(text: string, field: string): string | null {
   let at = parseJson(text);
   if (at === undefined) return null;
   for (const name of field.split(".")) {

@@ -1,6 +1,6 @@
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
-import { faultsOf } from "./define.ts";
+import { formatIssues } from "./define.ts";
 import type { DomainEvent } from "./event.ts";
 import type { BackupCodec } from "./noun.ts";
 
@@ -13,7 +13,7 @@ export function decoded<W>(
   const result = Schema.decodeUnknownResult(schema, { onExcessProperty: "error" })(wanted);
   return Result.isSuccess(result)
     ? restore(result.success)
-    : `this version cannot read it: ${faultsOf(result.failure.issue).join("; ")}`;
+    : `this version cannot read it: ${formatIssues(result.failure.issue).join("; ")}`;
 }
 
 /** For a noun whose row is just what an operator has declared. `remove` may say why the thing stays. */

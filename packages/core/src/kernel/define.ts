@@ -43,7 +43,7 @@ const describe = SchemaIssue.makeFormatterStandardSchemaV1();
 const faultsMax = 8;
 
 /** One line per fault: `field "x": expected …`. Never the value itself, which may be a secret. */
-export function faultsOf(issue: SchemaIssue.Issue): readonly string[] {
+export function formatIssues(issue: SchemaIssue.Issue): readonly string[] {
   const faults = describe(issue).issues.map(({ path, message }) => {
     const field = (path ?? []).map((part) => String(typeof part === "object" ? part.key : part)).join(".");
     const named = field === "" ? "the whole" : `field "${field}"`;
@@ -93,7 +93,7 @@ export function defineCommand(
   const decode = Schema.decodeUnknownResult(schema, strict);
   const known = ["id", "ifVersion", ...Object.keys(fields)].join(", ");
   const refusal = (issue: SchemaIssue.Issue): Rejection => {
-    const faults = faultsOf(issue);
+    const faults = formatIssues(issue);
     const more = faults.length > faultsMax ? `; and ${faults.length - faultsMax} more` : "";
     return reject("invalid", `${type}: ${faults.slice(0, faultsMax).join("; ")}${more}`, `its fields are ${known}`);
   };
@@ -113,7 +113,7 @@ export function defineCommand(
     type,
     roles,
     tenants: o.tenants,
-    fields: summaryOf(fields),
+    fields: summariseFields(fields),
     formerly: o.formerly,
     parse,
     decide,
@@ -146,14 +146,14 @@ export function defineEvent<const F extends Fields, const T extends string = str
     type,
     v,
     level,
-    fields: summaryOf(o.fields),
+    fields: summariseFields(o.fields),
     formerly: o.formerly,
     Type: undefined as never,
     upcast: o.upcast ?? {},
     parse: (input) => {
       const result = decode(input);
       if (Result.isSuccess(result)) return result.success;
-      throw new Error(`not a ${type} v${v}: ${faultsOf(result.failure.issue).join("; ")}`);
+      throw new Error(`not a ${type} v${v}: ${formatIssues(result.failure.issue).join("; ")}`);
     },
     of: (id, payload) => ({ type, v, id, ...payload }),
   };
@@ -163,7 +163,7 @@ export function defineEvent<const F extends Fields, const T extends string = str
 const typeField = ({ type, formerly }: { readonly type: string; readonly formerly?: FormerName }) =>
   formerly === undefined ? Schema.Literal(type) : Schema.Literals([type, formerly.type]);
 
-const summaryOf = (fields: Fields): readonly FieldSummary[] =>
+const summariseFields = (fields: Fields): readonly FieldSummary[] =>
   Object.entries(fields).map(([name, field]) => ({
     name,
     isOptional: SchemaAST.isOptional(field.ast),

@@ -73,16 +73,16 @@ export const hex = (min: number, max: number) =>
 export const jsonBytesMax = 64 * 1024;
 
 /** Any JSON value of at most so many bytes and levels. Not undefined, NaN, dates, byte arrays or cycles. */
-export const jsonOf = (bytesMax: number, levelsMax: number) =>
+export const jsonSchema = (bytesMax: number, depthMax: number) =>
   Schema.Unknown.check(
     Schema.makeFilter((value: unknown) => {
-      const fault = jsonFault(value, bytesMax, levelsMax);
+      const fault = jsonFault(value, bytesMax, depthMax);
       return fault === null ? undefined : `Expected ${fault}`;
     }),
   );
 
 /** Any JSON value of at most {@link jsonBytesMax} bytes and 64 levels. */
-export const Json = jsonOf(jsonBytesMax, 64);
+export const Json = jsonSchema(jsonBytesMax, 64);
 
 export const Version = between(0, Number.MAX_SAFE_INTEGER);
 

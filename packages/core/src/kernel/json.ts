@@ -1,14 +1,14 @@
 /** JSON values from outside: whether a value is one, how large it is, and whether two are equal. */
 
-const jsonLevelsMax = 64;
+const jsonDepthMax = 64;
 
 /**
- * Why `value` is not plain JSON of at most `bytesMax` bytes and `levelsMax` levels; null when it is. Bytes are about those
+ * Why `value` is not plain JSON of at most `bytesMax` bytes and `depthMax` levels; null when it is. Bytes are about those
  * of the log's binary form: text counts its UTF-8, a number 8, a key or element one more. Cycles end at the level limit.
  */
-export function jsonFault(value: unknown, bytesMax: number, levelsMax = jsonLevelsMax): string | null {
-  const size = measure(value, levelsMax, bytesMax);
-  if (size === tooDeep) return `JSON of at most ${levelsMax} levels`;
+export function jsonFault(value: unknown, bytesMax: number, depthMax = jsonDepthMax): string | null {
+  const size = measure(value, depthMax, bytesMax);
+  if (size === tooDeep) return `JSON of at most ${depthMax} levels`;
   if (typeof size === "string") return size;
   return size > bytesMax ? `JSON of at most ${bytesMax} bytes` : null;
 }

@@ -2,7 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { merged } from "../text/merge.ts";
-import { hashOf, parsePlace, withQuery, type Place } from "../text/place.ts";
+import { formatHash, parsePlace, withQuery, type Place } from "../text/place.ts";
 import { call, problemOf } from "./api.ts";
 import { signIn } from "./session.ts";
 import { state, update } from "./state.ts";
@@ -21,11 +21,11 @@ export function followAddress(): void {
 }
 
 /** A link stays in the moment that is shown. */
-export const href = (to: Partial<Place>): string => hashOf({ view: "", id: "", query: {}, at: state.place.at, ...to });
+export const href = (to: Partial<Place>): string => formatHash({ view: "", id: "", query: {}, at: state.place.at, ...to });
 
 /** Changes filters or the moment, without a step in the browser's history. */
 export function adjust(change: Partial<Place>): void {
-  history.replaceState(null, "", hashOf({ ...state.place, ...change }));
+  history.replaceState(null, "", formatHash({ ...state.place, ...change }));
   followAddress();
 }
 

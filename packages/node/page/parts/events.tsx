@@ -7,15 +7,15 @@ import { href } from "../data/navigation.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, type Read } from "../data/use-read.ts";
 import { withQuery } from "../text/place.ts";
-import { isRoutine, sentenceOf, withoutRepeats, type LogEvent } from "../text/sentences.ts";
+import { isRoutine, describeEvent, withoutRepeats, type LogEvent } from "../text/sentences.ts";
 import { counted } from "../text/words.ts";
 import { Card, Empty, Loaded, Mark, ThingLink, Time } from "./basics.tsx";
 
 /** People are named; what members and agents do is the cluster's own doing. */
 const personOf = (actor: string): string | undefined => /^(?:operator|viewer):(.+)/.exec(actor)?.[1];
 
-function Said({ event, actor }: { readonly event: LogEvent; readonly actor: string }) {
-  const { before, name, after, thing, tone } = sentenceOf(event);
+function EventSentence({ event, actor }: { readonly event: LogEvent; readonly actor: string }) {
+  const { before, name, after, thing, tone } = describeEvent(event);
   const person = personOf(actor);
   return (
     <>
@@ -41,7 +41,7 @@ export function Events({ entries, limit }: { readonly entries: readonly BriefEnt
     <ol class="lines">
       {lines.map(({ entry, event, key }, at) => (
         <li key={key} class={shown().now - entry.at < 60_000 ? "recent" : undefined}>
-          <Said event={event} actor={entry.actor} />
+          <EventSentence event={event} actor={entry.actor} />
           {entry.omitted > 0 && lines[at - 1]?.entry !== entry && <span class="quiet">and {entry.omitted} more</span>}
           <Time at={entry.at} />
         </li>
@@ -123,7 +123,7 @@ function Entry({ entry: { index, at, actor, cause, events, omitted } }: { readon
       <div>
         {(events as LogEvent[]).map((event, place) => (
           <div key={place} class="said">
-            <Said event={event} actor={actor} />
+            <EventSentence event={event} actor={actor} />
           </div>
         ))}
         {omitted > 0 && <p class="quiet">and {counted(omitted, "more event")}</p>}

@@ -24,7 +24,7 @@ export function FleetMap() {
     return (
       <>
         <p class="legend">
-          {countsOf(nodes).map(([health, count]) => (
+          {countByState(nodes).map(([health, count]) => (
             <a key={health} href={href({ view: "nodes", query: { health } })}>
               <Status of={health}>{`${numberText(count)} ${health}`}</Status>
             </a>
@@ -58,7 +58,7 @@ export function FleetMap() {
 }
 
 /** The worst first. */
-function countsOf(nodes: readonly NodeLine[]): readonly (readonly [string, number])[] {
+function countByState(nodes: readonly NodeLine[]): readonly (readonly [string, number])[] {
   const counts = new Map<string, number>();
   for (const node of nodes) counts.set(node[4], (counts.get(node[4]) ?? 0) + 1);
   return worstFirst(
@@ -124,7 +124,7 @@ function Cells({ nodes, pitch }: { readonly nodes: readonly NodeLine[]; readonly
     <canvas
       ref={canvas}
       role="img"
-      aria-label={countsOf(nodes)
+      aria-label={countByState(nodes)
         .map(([health, count]) => `${count} ${health}`)
         .join(", ")}
       style={{ width: `${columns * pitch}px`, height: `${rows * pitch}px` }}

@@ -24,7 +24,7 @@ export function Table<R>({ label, rows, columns, empty, keyOf }: TableProps<R>) 
   if (rows.length === 0) return <>{empty ?? <Empty>Nothing matches.</Empty>}</>;
   const page = rows.slice(0, limit);
   const keys = page.map((row, at) => keyOf?.(row) ?? String(at));
-  slots.current = slotsOf(keys, slots.current, box.current?.contains(document.activeElement) !== true);
+  slots.current = assignSlots(keys, slots.current, box.current?.contains(document.activeElement) !== true);
   const filled = Object.entries(columns)
     .map(([title, cell]) => ({ title, cells: page.map((row) => cell(row)) }))
     .filter(({ cells }) => cells.some((cell) => cell != null && cell !== "" && cell !== false));
@@ -60,7 +60,7 @@ export function Table<R>({ label, rows, columns, empty, keyOf }: TableProps<R>) 
 }
 
 /** A row keeps its elements. With `reuses`, a new row takes over those of one that has left, which is cheaper than making them. */
-function slotsOf(keys: readonly string[], before: ReadonlyMap<string, object>, reuses: boolean): ReadonlyMap<string, object> {
+function assignSlots(keys: readonly string[], before: ReadonlyMap<string, object>, reuses: boolean): ReadonlyMap<string, object> {
   const staying = new Set(keys);
   const free = reuses ? [...before].filter(([key]) => !staying.has(key)) : [];
   return new Map(keys.map((key) => [key, before.get(key) ?? free.shift()?.[1] ?? {}]));

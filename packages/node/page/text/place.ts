@@ -15,7 +15,7 @@ export function parsePlace(hash: string): Place {
   return { view, id: decoded(id), at: /^\d{1,15}$/.test(at) ? Number(at) : null, query };
 }
 
-export const hashOf = ({ view, id, at, query }: Place): string =>
+export const formatHash = ({ view, id, at, query }: Place): string =>
   withQuery(`#/${view}${id === "" ? "" : `/${encodeURIComponent(id)}`}`, { ...query, at });
 
 /** Leaves out what is null or undefined. */

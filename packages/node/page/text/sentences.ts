@@ -18,7 +18,7 @@ export interface Sentence {
   readonly tone: Tone;
 }
 
-type Said = string | readonly [string, Tone];
+type Phrase = string | readonly [string, Tone];
 const because = (reason: unknown): string => (typeof reason === "string" && reason !== "" ? `: ${cut(reason, 200)}` : "");
 
 /** By the start of an event's type: what its thing is called, and the noun of the view that shows it. */
@@ -42,7 +42,7 @@ const subjects: readonly (readonly [RegExp, string, string])[] = [
 const nameless =
   /^(Backup|Cluster|Upgrade|Rotation|Generation|Restore|Member|Checkpoint|Feature|LogTime|Access|ArtifactRoot|Targets|Dashboard)/;
 
-const sayings: Readonly<Record<string, (event: LogEvent) => Said>> = {
+const sayings: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   LeaderElected: () => ["was elected leader", "busy"],
   Suspected: () => ["has stopped answering", "warn"],
   Lost: () => ["is lost", "bad"],
@@ -101,7 +101,7 @@ const sayings: Readonly<Record<string, (event: LogEvent) => Said>> = {
   BackupRecorded: ({ commit }) => `${String(commit).slice(0, 8)} was made`,
 };
 
-export function sentenceOf(event: LogEvent): Sentence {
+export function describeEvent(event: LogEvent): Sentence {
   const { type, id } = event;
   if (/^Access(Opened|Closed)$/.test(type) && "by" in event) return accessSentence(event);
   // Up to the verb: "EnrollmentRule" of "EnrollmentRuleDeclared".
@@ -131,19 +131,19 @@ function accessSentence({ type, id, by, kind, target, placement = id, code }: Lo
 /** An agent reports an instance several times on its way through one state. `lines` are newest first; the oldest of a run stays. */
 export function withoutRepeats<Line extends { readonly event: LogEvent }>(lines: readonly Line[]): readonly Line[] {
   const last = new Map<string, string>();
-  const isNews = ({ event }: Line): boolean => {
+  const isNoteworthy = ({ event }: Line): boolean => {
     if (event.type !== "PlacementReported") return true;
-    const [before, now] = [last.get(event.id), sentenceOf(event).after];
+    const [before, now] = [last.get(event.id), describeEvent(event).after];
     last.set(event.id, now);
     return before !== now;
   };
-  return lines.toReversed().filter(isNews).toReversed();
+  return lines.toReversed().filter(isNoteworthy).toReversed();
 }
 
 const wordsOf = (name: string): string => name.replaceAll(/\B(?=[A-Z])/g, " ").toLowerCase();
 
 /** "Removed" is "was removed"; "PushFailed" is "– push failed". */
-function spelledOut(rest: string, { why, reason }: LogEvent): Said {
+function spelledOut(rest: string, { why, reason }: LogEvent): Phrase {
   const words = wordsOf(rest);
   const isActive = /^(failed|reported|ended)$/.test(words);
   const text = `${isActive ? "" : /^(\w+ed( up| over)?|set|forgotten|begun|seen)$/.test(words) ? "was " : "– "}${words}${because(why ?? reason)}`;

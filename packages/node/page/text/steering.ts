@@ -3,7 +3,11 @@ import type { DeploymentSummary } from "@aether/core/internal/delivery/applicati
 
 export type Verb = "promote" | "pause" | "resume" | "complete" | "rollback";
 
-export function verbsOf({ state, waitsFor, split }: Pick<DeploymentSummary, "state" | "waitsFor" | "split">): readonly Verb[] {
+export function allowedVerbs({
+  state,
+  waitsFor,
+  split,
+}: Pick<DeploymentSummary, "state" | "waitsFor" | "split">): readonly Verb[] {
   switch (state) {
     case "queued":
       return ["rollback"];

@@ -22,7 +22,7 @@ export function Backups() {
       <Loaded read={read}>
         {(answer) => (
           <>
-            {!isPast() && <Standing answer={answer} />}
+            {!isPast() && <BackupStatus answer={answer} />}
             <div class="card">
               <Table
                 label="Backups, the newest first"
@@ -51,7 +51,7 @@ export function Backups() {
   );
 }
 
-const Standing = ({ answer: { schedule, repository, failed, pushFailed, drill } }: { readonly answer: Answer }) => (
+const BackupStatus = ({ answer: { schedule, repository, failed, pushFailed, drill } }: { readonly answer: Answer }) => (
   <>
     {failed !== null && <Callout tone="bad" text={`The last backup failed: ${failed.why}; ${failed.hint}`} />}
     {pushFailed !== null && <Callout tone="warn" text={`The last push failed: ${pushFailed.why}; ${pushFailed.hint}`} />}

@@ -1,14 +1,14 @@
 /** The list of deployments, and one with both versions side by side. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/delivery/application/shapes";
-import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/judge";
+import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
-import { verbsOf } from "../text/steering.ts";
+import { allowedVerbs } from "../text/steering.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
 
@@ -36,7 +36,7 @@ export function Deployments() {
               columns={{
                 Deployment: ({ id }) => <ThingLink thing={`deployment/${id}`} />,
                 State: ({ state }) => <Status of={state} />,
-                Traffic: (one) => verbsOf(one).length > 0 && shareText(one.split),
+                Traffic: (one) => allowedVerbs(one).length > 0 && shareText(one.split),
                 Application: ({ application }) => application,
                 Version: ({ version }) => version,
                 Strategy: ({ strategy }) => strategy,
@@ -71,22 +71,22 @@ export function Deployment({ id }: { readonly id: string }) {
   );
 }
 
-interface Judged {
+interface EvaluatedDeployment {
   readonly deployment: DeploymentShown;
   readonly judgement: Judgement | null;
 }
 
-function Details({ deployment, judgement }: Judged) {
+function Details({ deployment, judgement }: EvaluatedDeployment) {
   const { application, service, version, strategy, state, reason, by, requestedAt, until, rollsBackAt, steps, step, timeline } =
     deployment;
-  const isTrouble = ["waiting", "rolling-back", "rolled-back", "failed"].includes(state);
+  const needsAttention = ["waiting", "rolling-back", "rolled-back", "failed"].includes(state);
   const titles = steps.map(
     ({ split, observeMs, gate }) =>
       `${gate ? "gate, " : ""}${shareText(split)}${observeMs ? ` for ${durationText(observeMs)}` : ""}`,
   );
   return (
     <>
-      {isTrouble && <Callout tone={toneOf(state)} text={sentenceCase(reason || state)} />}
+      {needsAttention && <Callout tone={toneOf(state)} text={sentenceCase(reason || state)} />}
       <div class="card">
         <Facts
           of={{
@@ -125,7 +125,7 @@ function Details({ deployment, judgement }: Judged) {
 const ofRequests = (count: number, { requests }: Counts): string =>
   count === 0 ? "0" : `${numberText(count)} (${numberText((100 * count) / requests)}%)`;
 
-function Sides({ deployment: { stable, candidate }, judgement }: Judged) {
+function Sides({ deployment: { stable, candidate }, judgement }: EvaluatedDeployment) {
   const figures: Readonly<Record<string, (side: SideShown | null, counts?: Counts) => preact.ComponentChild>> = {
     Release: (side) =>
       side && (
@@ -168,7 +168,7 @@ function Sides({ deployment: { stable, candidate }, judgement }: Judged) {
 /** Promoting what is judged worse is left to the command, which wants --force for it. */
 function Steering({ deployment, isWorse }: { readonly deployment: DeploymentShown; readonly isWorse: boolean }) {
   const { id } = deployment;
-  const [verbs, paths] = [verbsOf(deployment), apiPaths.deployments];
+  const [verbs, paths] = [allowedVerbs(deployment), apiPaths.deployments];
   return (
     <>
       {verbs.includes("pause") && <Action label="Pause" path={paths.pause(id)} done={`${id} is paused.`} />}

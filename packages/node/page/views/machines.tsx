@@ -22,10 +22,10 @@ const usual: readonly Phase[] = [
   "active",
 ];
 
-const standingOf = ({ held, phase }: MachineShown): string => (held && phase !== "failed" ? "held" : phase);
+const machineStatus = ({ held, phase }: MachineShown): string => (held && phase !== "failed" ? "held" : phase);
 
 const PhaseStatus = ({ of }: { readonly of: MachineShown }) => (
-  <Status of={of.held ? `${of.phase}, held` : of.phase} tone={toneOf(standingOf(of))} />
+  <Status of={of.held ? `${of.phase}, held` : of.phase} tone={toneOf(machineStatus(of))} />
 );
 
 export function Machines() {
@@ -41,8 +41,16 @@ export function Machines() {
             <Table
               label="Machines, the worst first"
               rows={worstFirst(
-                matching(machines, (one) => [one.name, one.phase, standingOf(one), one.node, one.class, one.pool, one.address]),
-                standingOf,
+                matching(machines, (one) => [
+                  one.name,
+                  one.phase,
+                  machineStatus(one),
+                  one.node,
+                  one.class,
+                  one.pool,
+                  one.address,
+                ]),
+                machineStatus,
               )}
               keyOf={({ name }) => name}
               empty={

@@ -14,7 +14,7 @@ import { addedAddresses } from "./link/join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./link/receipts.ts";
 import { Uplink } from "./link/uplink.ts";
-import { changedThings, dialAddresses, emptyView, nextView, ordersOf, ownView } from "./link/view.ts";
+import { changedThings, dialAddresses, emptyView, nextView, deriveOrders, ownView } from "./link/view.ts";
 import { assignmentsOf } from "./workloads/tasks/view.ts";
 
 /** A lease counts only together with the view that came before it. */
@@ -53,7 +53,7 @@ export class Agent {
   #hasClaimed = false;
   #sharedUntil = 0;
   /** Of the session. */
-  #level = 0;
+  #featureLevel = 0;
   #pause: { isDue: boolean } | null = null;
   #leaving = false;
   #stopped = false;
@@ -84,7 +84,7 @@ export class Agent {
     const mayHaveCopy = handover === true || (boot !== null && boot !== this.#p.boot);
     const copy = this.#isShared() ? "seen" : mayHaveCopy ? "possible" : undefined;
     return this.#told.identity.ended === undefined
-      ? { ...ordersOf(view, identity.name, leaseUntil), ...(copy && { copy }) }
+      ? { ...deriveOrders(view, identity.name, leaseUntil), ...(copy && { copy }) }
       : { view, carries: false, settled: true, leaseUntil: 0 };
   }
 
@@ -144,9 +144,9 @@ export class Agent {
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
-      ...(this.#level >= 6 && host !== undefined && { host }),
-      ...(this.#level >= 6 && warnings.length > 0 && { warnings }),
-      ...(this.#level >= 6 && promotions.length > 0 && { promotions }),
+      ...(this.#featureLevel >= 6 && host !== undefined && { host }),
+      ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
+      ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [`agent/${identity.name}`]: own });
     if (frame !== null) this.#uplink.send(frame);
@@ -183,7 +183,7 @@ export class Agent {
       );
     if (this.#uplink.member === null) {
       if (!frame.whole) return this.#uplink.drop("its first view is not whole");
-      [this.#sessionEpoch, this.#level] = [frame.epoch, frame.level];
+      [this.#sessionEpoch, this.#featureLevel] = [frame.epoch, frame.level];
       this.#receipts.restart();
     }
     const next = nextView(view, frame);

@@ -10,12 +10,12 @@ export function bootClock(uptimeSeconds: () => number = uptime): AgentClock {
   const now = (): number => Math.round(uptimeSeconds() * 1_000);
   const after: AgentClock["after"] = (ms, f) => {
     const due = now() + ms;
-    const look = (): void => {
+    const poll = (): void => {
       const left = due - now();
       if (left <= 0) f();
-      else timer = setTimeout(look, Math.min(sliceMs, Math.max(resolutionMs, left)));
+      else timer = setTimeout(poll, Math.min(sliceMs, Math.max(resolutionMs, left)));
     };
-    let timer = setTimeout(look, Math.min(sliceMs, ms));
+    let timer = setTimeout(poll, Math.min(sliceMs, ms));
     return () => clearTimeout(timer);
   };
   return { now, after };

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
-import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import type { CopyOrder, VolumeOrder } from "@aether/core/internal/storage/volume/order";
@@ -13,7 +13,7 @@ import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import type { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { Meter } from "./workloads/bid/meter.ts";
 import { Needs, probeNeed } from "./workloads/bid/needs.ts";
-import { conditionOf, reservedIn } from "./workloads/bid/offer.ts";
+import { summariseHardwareHealth, reservedIn } from "./workloads/bid/offer.ts";
 import { Risks } from "./workloads/bid/risks.ts";
 import { Deadman } from "./fencing/deadman/deadman.ts";
 import type { AgentFolder } from "./folder.ts";
@@ -31,7 +31,7 @@ import { TaskStore } from "./workloads/resources/task-store.ts";
 import { execInVolume } from "./storage/volumes/exec.ts";
 import { lostPromotions, notedPromotions } from "./storage/drivers/promotion-note.ts";
 import { Runtimes } from "./workloads/runtime/list.ts";
-import { squattersOf } from "./workloads/runtime/port-filter.ts";
+import { findSquatters } from "./workloads/runtime/port-filter.ts";
 import { fillCommand } from "./workloads/runtime/references.ts";
 import type { ExecRequest, Execution } from "./workloads/runtime/runtime.ts";
 import { logName } from "./workloads/runtime/shim.ts";
@@ -213,9 +213,9 @@ export class NodeWork implements Work {
       withinMs / 2,
     );
     const lacks = await this.#risks.lacks(announcement.requests, probed);
-    const offer = { ...this.#meter.supplies, ...conditionOf(this.#o.sensors()) };
+    const offer = { ...this.#meter.supplies, ...summariseHardwareHealth(this.#o.sensors()) };
     const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
-    return answerOf(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
+    return buildBidAnswer(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
   }
 
   cpuOf(workloads: readonly string[]): CpuAnswer {
@@ -262,7 +262,7 @@ export class NodeWork implements Work {
   /** Without a grace, which the squatter has chosen. */
   async #evictSquatters({ ports }: Template): Promise<void> {
     for (const { host, protocol } of ports)
-      for (const task of host === undefined ? [] : await squattersOf(host, protocol, this.#supervisor.tasks)) {
+      for (const task of host === undefined ? [] : await findSquatters(host, protocol, this.#supervisor.tasks)) {
         this.#supervisor.evict(task.id, `it listens at port ${host}, which belongs to another workload`);
         await this.#runtimes.launcher.stop(task, "SIGKILL", 0);
       }

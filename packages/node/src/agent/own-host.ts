@@ -14,14 +14,14 @@ export class OwnHost {
 
   /** Resolves when the first receipt can have it. A slow resolver must not hold back the workloads. */
   async follow(onChange: () => void, signal: AbortSignal): Promise<void> {
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       const address = await this.#address().catch(() => this.current);
       const before = this.current;
       this.current = address === "::1" || address?.startsWith("127.") === true ? undefined : address;
       if (this.current !== before) onChange();
     };
-    const timer = setInterval(() => void look(), everyMs).unref();
+    const timer = setInterval(() => void poll(), everyMs).unref();
     signal.addEventListener("abort", () => clearInterval(timer));
-    await Promise.race([look(), sleep(firstMs, undefined, { ref: false })]);
+    await Promise.race([poll(), sleep(firstMs, undefined, { ref: false })]);
   }
 }

@@ -1,11 +1,11 @@
 /** The life of an agent's process: it locks the folder, joins if it must, and runs until it is stopped or has ended. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { bootClock } from "./boot-clock.ts";
-import { WithBox } from "./maintenance/host-control/with-box.ts";
+import { WithHostControl } from "./maintenance/host-control/with-host-control.ts";
 import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
 import { dialStream, makeDial } from "./link/dial.ts";
 import { WithEntrance } from "./delivery/ingress/with-entrance.ts";
@@ -121,9 +121,9 @@ export class AgentProcess {
     const ports: AgentPorts = {
       version,
       log,
-      level: agentLevel,
+      level: agentFeatureLevel,
       boot,
-      work: new WithBox(entrance, view, { ...options, bootId, reboot, access: () => agent.access }),
+      work: new WithHostControl(entrance, view, { ...options, bootId, reboot, access: () => agent.access }),
       clock: this.#clock,
       random: Math.random,
       dial,

@@ -5,7 +5,7 @@ import type { EventStore } from "@aether/store/internal/types";
 import { type ChangingBackups } from "./backup/changing-service.ts";
 import type { PeerTransport } from "./transport/peer-transport.ts";
 import { startMemberAgent } from "./controllers/member-agent.ts";
-import { paths } from "./enrolment/start-script.ts";
+import { paths } from "./enrollment/start-script.ts";
 import { startOwnAddress } from "./controllers/own-address.ts";
 import { startPeerRounds } from "./controllers/peer-rounds.ts";
 import type { RunningMember } from "./member/member.ts";
@@ -18,7 +18,7 @@ import { version } from "../base/process/version.ts";
 
 const peerStatusMs = 900;
 
-export function roundsOf(
+export function followPeers(
   d: Daemon,
   member: RunningMember<PeerTransport>,
   onHeard: (statuses: readonly PeerStatus[]) => void,

@@ -13,7 +13,7 @@ import { makePeerRepositories } from "./backup/peer-repository.ts";
 import { openBackups, repositoryFolder } from "./backup/service.ts";
 import { leaderControllers, type LeaderDutiesOptions } from "./controllers/leader-duties.ts";
 import { refusalController, type RefusalControllerParts } from "./controllers/refusal-recorder.ts";
-import { followAddresses, followConfiguration, followMemberRoles, roundsOf } from "./following.ts";
+import { followAddresses, followConfiguration, followMemberRoles, followPeers } from "./following.ts";
 import { makeGateway, type Gateway } from "./gateway/gateway.ts";
 import { makeLeaderLink } from "./gateway/leader-link.ts";
 import type { StreamDeps } from "./gateway/stream-session.ts";
@@ -56,8 +56,8 @@ export const clusterModule = defineModule({
     const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
     let heard: readonly PeerStatus[] = [];
     const listeners: Parameters<ClusterServices["onRound"]>[0][] = [(statuses) => (heard = statuses)];
-    const stopRounds = roundsOf(d, member, (statuses) => listeners.forEach((listener) => listener(statuses)));
-    const backups = backupsOf(d, store, gateway);
+    const stopRounds = followPeers(d, member, (statuses) => listeners.forEach((listener) => listener(statuses)));
+    const backups = createBackupService(d, store, gateway);
     const followed = [
       followConfiguration(d, store, backups),
       followAddresses(d, member, gateway),
@@ -161,7 +161,7 @@ export const upgradeParts = (
   ],
 });
 
-export function backupsOf(d: Daemon, store: EventStore, gateway: Gateway): ChangingBackups {
+export function createBackupService(d: Daemon, store: EventStore, gateway: Gateway): ChangingBackups {
   const { cluster, node, dataDir } = d.configuration;
   const place = () => ({ settings: d.settings.settings.backup, dataDir, node: node.name });
   const start = () =>

@@ -70,7 +70,7 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
     else if (args[0] === proxyFlag) await (await import("../agent/delivery/ingress/builtin/server.ts")).serveBuiltinProxy();
     else if (args[0] === relayFlag) await (await import("../agent/delivery/addresses/relay/relay.ts")).serveRelay();
     else {
-      const { path, member } = optionsOf(args, env);
+      const { path, member } = parseOptions(args, env);
       const folder = agentFolder(path);
       if (!args.includes("--stop-workloads"))
         return await runAgent(folder, member === undefined ? env : await besideMember(member, folder, env), member);
@@ -155,7 +155,7 @@ async function besideMember(member: string, folder: AgentFolder, env: NodeJS.Pro
   };
 }
 
-function optionsOf(args: readonly string[], env: NodeJS.ProcessEnv): { path: string; member: string | undefined } {
+function parseOptions(args: readonly string[], env: NodeJS.ProcessEnv): { path: string; member: string | undefined } {
   try {
     const { values } = parseArgs({
       args: [...args],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { PeerStatus } from "../cluster/member/peer-status.ts";
-import { judgeBootstrap, judgeWitnesses, type BootstrapFacts, type BootstrapRequest } from "./bootstrap.ts";
+import { validateBootstrap, checkWitnesses, type BootstrapFacts, type BootstrapRequest } from "./bootstrap.ts";
 import { findPlace } from "../cluster/member/join.ts";
 
 const id = "00112233445566778899aabbccddeeff";
@@ -36,25 +36,25 @@ const row = (over: Partial<PeerStatus["nodes"][number]>) => ({
 
 describe("bootstrap", () => {
   it("takes the list that names this node by its number", () => {
-    expect(judgeBootstrap(request, facts)).toBeNull();
+    expect(validateBootstrap(request, facts)).toBeNull();
   });
 
   it("refuses another cluster, a list without this node, and a list that repeats itself", () => {
-    expect(judgeBootstrap({ ...request, cluster: { id: id.toUpperCase(), name: "demo" } }, facts)?.reason).toBe("conflict");
-    expect(judgeBootstrap({ ...request, members: [addressOf(1), addressOf(3)] }, facts)?.reason).toBe("conflict");
-    expect(judgeBootstrap({ ...request, members: [addressOf(1), { ...addressOf(2), member: 9 }] }, facts)?.reason).toBe(
+    expect(validateBootstrap({ ...request, cluster: { id: id.toUpperCase(), name: "demo" } }, facts)?.reason).toBe("conflict");
+    expect(validateBootstrap({ ...request, members: [addressOf(1), addressOf(3)] }, facts)?.reason).toBe("conflict");
+    expect(validateBootstrap({ ...request, members: [addressOf(1), { ...addressOf(2), member: 9 }] }, facts)?.reason).toBe(
       "conflict",
     );
-    expect(judgeBootstrap({ ...request, members: [addressOf(2), addressOf(2)] }, facts)?.reason).toBe("invalid");
-    expect(judgeBootstrap({ ...request, members: [] }, facts)?.reason).toBe("invalid");
+    expect(validateBootstrap({ ...request, members: [addressOf(2), addressOf(2)] }, facts)?.reason).toBe("invalid");
+    expect(validateBootstrap({ ...request, members: [] }, facts)?.reason).toBe("invalid");
   });
 
   it("never makes a member that lost its log a first voter again", () => {
-    expect(judgeBootstrap(request, { ...facts, hadMember: true })?.reason).toBe("conflict");
-    expect(judgeWitnesses(2, [peer({ floors: { "2": { term: 1, index: 4 } } })])?.reason).toBe("conflict");
-    expect(judgeWitnesses(2, [peer({}), peer({ initialised: true })])?.reason).toBe("conflict");
-    expect(judgeWitnesses(2, [peer({ floors: { "3": { term: 1, index: 4 } } })])).toBeNull();
-    expect(judgeWitnesses(2, [])).toBeNull();
+    expect(validateBootstrap(request, { ...facts, hadMember: true })?.reason).toBe("conflict");
+    expect(checkWitnesses(2, [peer({ floors: { "2": { term: 1, index: 4 } } })])?.reason).toBe("conflict");
+    expect(checkWitnesses(2, [peer({}), peer({ initialised: true })])?.reason).toBe("conflict");
+    expect(checkWitnesses(2, [peer({ floors: { "3": { term: 1, index: 4 } } })])).toBeNull();
+    expect(checkWitnesses(2, [])).toBeNull();
   });
 });
 

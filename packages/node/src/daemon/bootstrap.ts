@@ -20,7 +20,7 @@ export interface BootstrapFacts {
 }
 
 /** Whether the request can be meant for this node at all. Null when it can. */
-export function judgeBootstrap(r: BootstrapRequest, f: BootstrapFacts): Rejection | null {
+export function validateBootstrap(r: BootstrapRequest, f: BootstrapFacts): Rejection | null {
   if (r.cluster.id !== f.clusterId || r.cluster.name !== f.clusterName) {
     const ours = `${f.clusterName} (${f.clusterId})`;
     return reject(
@@ -54,7 +54,7 @@ export function judgeBootstrap(r: BootstrapRequest, f: BootstrapFacts): Rejectio
  * Whether anybody who answers knows of a running cluster in which this member number could have made promises. Such a node was
  * wiped and must come back under a new number.
  */
-export function judgeWitnesses(member: number, statuses: readonly PeerStatus[]): Rejection | null {
+export function checkWitnesses(member: number, statuses: readonly PeerStatus[]): Rejection | null {
   for (const peer of statuses) {
     const promised = peer.floors[String(member)] !== undefined;
     if (!peer.initialised && !promised) continue;

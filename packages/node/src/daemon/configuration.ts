@@ -21,9 +21,9 @@ const bindVariable = "AETHER_BIND";
 
 /** `--config FILE` comes before the environment. Every error is a line that names the key and what was expected. */
 export const loadConfiguration = async (args: readonly string[], env: NodeJS.ProcessEnv): Promise<Loaded> =>
-  configurationOf(await findText(args, env), env);
+  parseConfiguration(await findText(args, env), env);
 
-export async function configurationOf(found: Text, env: NodeJS.ProcessEnv): Promise<Loaded> {
+export async function parseConfiguration(found: Text, env: NodeJS.ProcessEnv): Promise<Loaded> {
   if ("errors" in found) return found;
   const parsed = parseNodeFile(found.text);
   if ("errors" in parsed) return { errors: parsed.errors.map((error) => `${found.from}: ${error}`) };
@@ -36,7 +36,7 @@ export async function configurationOf(found: Text, env: NodeJS.ProcessEnv): Prom
 }
 
 /** Only this key is read before the selected release takes over: it may know keys that this one does not. Null when there is none. */
-export function dataDirOf(found: Text): string | null {
+export function peekDataDir(found: Text): string | null {
   try {
     const dataDir = "errors" in found ? null : (JSON.parse(found.text) as { readonly dataDir?: unknown }).dataDir;
     return typeof dataDir === "string" ? dataDir : null;

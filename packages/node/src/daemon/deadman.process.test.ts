@@ -9,7 +9,7 @@ import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protoco
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { coverOf } from "../agent/fencing/deadman/cover.ts";
+import { renderCoverScript } from "../agent/fencing/deadman/cover.ts";
 import { DeadmanProcess } from "../agent/fencing/deadman/deadman-process.ts";
 import { gateScript } from "../agent/fencing/deadman/script.ts";
 import type { NodeWork } from "../agent/node-work.ts";
@@ -151,7 +151,7 @@ describe("when the lease ends", () => {
     const machine = processOf(engine.pid ?? 0);
     deadman.write(
       "vm.cover",
-      `${coverOf(task, { cgroups: [], mark: "" })} since=1 start=${machine?.start} pid=${machine?.pid}\n`,
+      `${renderCoverScript(task, { cgroups: [], mark: "" })} since=1 start=${machine?.start} pid=${machine?.pid}\n`,
     );
     // A lease that ran out in the future lets the grace last.
     deadman.write("lease", `1 ${clock.now() + longMs}\n`);

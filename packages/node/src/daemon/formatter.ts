@@ -10,7 +10,7 @@ import { clusterRow } from "../cluster/member/rows.ts";
 import { exitCodes } from "../base/process/exit-codes.ts";
 import { followCluster } from "../cluster/upgrade/follow.ts";
 import type { Aetherd } from "./aetherd-process.ts";
-import { judgeBootstrap, judgeWitnesses, type BootstrapRequest } from "./bootstrap.ts";
+import { validateBootstrap, checkWitnesses, type BootstrapRequest } from "./bootstrap.ts";
 import { reportFatal } from "./fatal-report.ts";
 import { formatAsFirst, formatAsJoiner, retiredFolders } from "./folder.ts";
 import { askToJoin } from "../cluster/member/join.ts";
@@ -22,7 +22,7 @@ const joinRetryMs = 1_000;
 const witnessMs = 1_000;
 /** How long a bootstrap waits for the folder to be looked at first. */
 const openingMs = 5_000;
-const lookMs = 20;
+const pollMs = 20;
 
 export class Formatter {
   readonly #d: Parts;
@@ -39,11 +39,11 @@ export class Formatter {
   bootstrap(request: BootstrapRequest): Promise<Rejection | { readonly member: number; readonly created: boolean }> {
     return this.#exclusive(async () => {
       const { cluster, node, dataDir, advertise } = this.#d.configuration;
-      for (let waited = 0; this.#lifecycle.phase.p === "opening" && waited < openingMs; waited += lookMs) await sleep(lookMs);
+      for (let waited = 0; this.#lifecycle.phase.p === "opening" && waited < openingMs; waited += pollMs) await sleep(pollMs);
       const phase = this.#lifecycle.phase;
       const facts = { clusterId: cluster.id, clusterName: cluster.name, node: node.name, member: node.member };
       const hadMember = phase.p === "waiting" && (this.#lossVerdict !== "wiped" || (await retiredFolders(dataDir)).length > 0);
-      const refusal = judgeBootstrap(request, { ...facts, hadMember });
+      const refusal = validateBootstrap(request, { ...facts, hadMember });
       if (refusal !== null) return refusal;
       if (phase.p === "running" || phase.p === "vouching") {
         const { member, store } = phase.p === "running" ? phase.services.member : phase;
@@ -51,7 +51,7 @@ export class Formatter {
       }
       if (phase.p !== "waiting") return reject("not_ready", `this node is ${phase.p}: ${phase.why}`, "try again in a moment");
       const others = request.members.map((m) => m.address).filter((address) => address !== advertise);
-      const witness = judgeWitnesses(node.member, await gatherStatuses(this.#d.http, cluster.id, others, witnessMs));
+      const witness = checkWitnesses(node.member, await gatherStatuses(this.#d.http, cluster.id, others, witnessMs));
       if (witness !== null) return witness;
       const why = await formatAsFirst(dataDir, cluster.id, node.member, request.members).catch((error: Error) => error);
       if (why instanceof Error) return this.#cannotFormat(why);

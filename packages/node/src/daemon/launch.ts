@@ -6,10 +6,10 @@ import { clientTls } from "../base/pki/tls.ts";
 import { makePeerHttp } from "../cluster/member/peer-http.ts";
 import { ReleaseFolder, type Selection, type Trial } from "../cluster/upgrade/folder.ts";
 import { become, commandLineOf, ownCommandLine, ownProgram } from "../cluster/upgrade/program.ts";
-import { TrialJudge } from "../cluster/upgrade/trial-judge.ts";
+import { TrialMonitor } from "../cluster/upgrade/trial-monitor.ts";
 import { endWithSupervisor, isOnTrial } from "../cluster/upgrade/trial-process.ts";
 import { routeVia } from "../cluster/member/address-book.ts";
-import { configurationOf, dataDirOf, type Text } from "./configuration.ts";
+import { parseConfiguration, peekDataDir, type Text } from "./configuration.ts";
 import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { standardLog } from "../base/process/log.ts";
 
@@ -22,7 +22,7 @@ export interface NotLaunched {
 export async function launch(text: Text, env: NodeJS.ProcessEnv): Promise<NotLaunched | null> {
   const own = ownProgram();
   if (isOnTrial()) endWithSupervisor();
-  const dataDir = dataDirOf(text);
+  const dataDir = peekDataDir(text);
   if (dataDir === null || isOnTrial()) return null;
   const folder = new ReleaseFolder(dataDir);
   const remedy = `remove ${folder.selectionFile} to run the installed ${own.release.version}, then: aether cluster upgrade`;
@@ -89,7 +89,7 @@ async function supervise(
   text: Text,
   env: NodeJS.ProcessEnv,
 ): Promise<NotLaunched | null> {
-  const loaded = await configurationOf(text, env);
+  const loaded = await parseConfiguration(text, env);
   if ("errors" in loaded) return { code: exitCodes.usage, errors: loaded.errors };
   const { cluster, node, listen, routes, routeOverrides, dataDir } = loaded.configuration;
   const log = standardLog({ node: node.name });
@@ -108,7 +108,7 @@ async function supervise(
   const http = makePeerHttp(clientTls(loaded.tls, { clusterId: cluster.id }), (to) => (to === address ? to : dialAt(to)));
   const stop = new AbortController();
   process.on("SIGTERM", () => stop.abort()).on("SIGINT", () => stop.abort());
-  const judge = new TrialJudge(http, cluster.id, address, () => performance.now());
+  const judge = new TrialMonitor(http, cluster.id, address, () => performance.now());
   await runTrial({ dataDir, folder, args: process.argv.slice(2), judge, log, stopped: stop.signal }, selection, trial);
   http.close();
   return stop.signal.aborted ? { code: exitCodes.done, errors: [] } : null;

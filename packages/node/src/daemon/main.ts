@@ -1,6 +1,6 @@
 /** From the command line to a running daemon and its exit code. */
 import { ownProgram } from "../cluster/upgrade/program.ts";
-import { configurationOf, findText } from "./configuration.ts";
+import { parseConfiguration, findText } from "./configuration.ts";
 import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { readFailpoints } from "./failpoints.ts";
 import { launch } from "./launch.ts";
@@ -53,7 +53,7 @@ export async function main(args: readonly string[], env: NodeJS.ProcessEnv): Pro
   const text = await findText(joined.args, env);
   const notLaunched = await launch(text, env);
   if (notLaunched !== null) return refuse(notLaunched.errors, notLaunched.code);
-  const loaded = await configurationOf(text, env);
+  const loaded = await parseConfiguration(text, env);
   if ("errors" in loaded) return refuse(loaded.errors);
   const failpoints = readFailpoints(env);
   if (failpoints !== null && "errors" in failpoints) return refuse(failpoints.errors);
@@ -77,7 +77,7 @@ async function afterJoin(
 ): Promise<{ readonly args: readonly string[] } | { readonly code: ExitCode; readonly errors: readonly string[] }> {
   const [option, file, ...rest] = args;
   if ((option !== "--join" && option !== "--birth") || file === undefined || rest.length > 0) return { args };
-  const { awaitJoin } = await import("../cluster/enrolment/await-join.ts");
+  const { awaitJoin } = await import("../cluster/enrollment/await-join.ts");
   const joined = await awaitJoin(file, env);
   return "errors" in joined ? joined : { args: ["--config", joined.configuration] };
 }

@@ -5,11 +5,11 @@ import { registry } from "@aether/core/internal/registry";
 import { openSnapshots } from "@aether/store/internal/snapshots";
 import type { EventStore } from "@aether/store/internal/types";
 import type { SnapshotStore } from "@aether/raft/internal/types";
-import { PeerSight } from "../monitoring/alerts/peer-sight.ts";
+import { PeerObserver } from "../monitoring/alerts/peer-observer.ts";
 import { startMember, type RunningMember } from "../cluster/member/member.ts";
 import { gatherStatuses, type PeerStatus } from "../cluster/member/peer-status.ts";
 import { awaitRejoinCheck } from "../cluster/member/rejoin-check.ts";
-import { clusterRow, standingOf } from "../cluster/member/rows.ts";
+import { clusterRow, classifyPeer } from "../cluster/member/rows.ts";
 import { unappliedObstacle } from "../cluster/member/unapplied.ts";
 import { version } from "../base/process/version.ts";
 import { levelFeature, timeScaleFeatures } from "../cluster/transport/handshake.ts";
@@ -86,7 +86,7 @@ function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, 
     },
     tls: d.tls,
     snapshots,
-    standing: (id, name) => standingOf(store.world, id, name),
+    standing: (id, name) => classifyPeer(store.world, id, name),
     level: () => clusterRow(store.world)?.featureLevel ?? 1,
     onAddress: (id, at) => d.heardAddress(store, id, at),
     onEvent: makePeerLog(d.log, () => performance.now()),
@@ -102,19 +102,19 @@ async function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, 
   const question = { member, voters: known, applied: store.applied, last, term: hard.term };
   const facts = { p: "vouching", member, store, last: last.index, term: hard.term } as const;
   const [node, aloneAt] = [d.configuration.node.name, performance.now() + aloneMs];
-  const sight = new PeerSight(node, store);
+  const observation = new PeerObserver(node, store);
   let said = "";
   let alone: { readonly stale?: StaleServices; readonly obstacle?: string } | undefined;
   const serveAlone = (): NonNullable<typeof alone> => {
     const obstacle = unappliedObstacle(storage.view, store.applied, registry);
-    return obstacle === null ? { stale: startStaleServices(d, store, member, last.index, sight) } : { obstacle };
+    return obstacle === null ? { stale: startStaleServices(d, store, member, last.index, observation) } : { obstacle };
   };
   lifecycle.phase = { ...facts, why: "other members are asked about this disk" };
   const refusal = await awaitRejoinCheck({
     question,
     ask: async (named) => {
       const statuses = await askOthers(d, store, member, named);
-      sight.heard([{ node }, ...statuses]);
+      observation.heard([{ node }, ...statuses]);
       return statuses;
     },
     pause: () => lifecycle.pause(rejoinPauseMs),

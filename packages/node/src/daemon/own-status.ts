@@ -3,7 +3,7 @@ import { faultsOfMember } from "@aether/core/internal/monitoring/alert-rule/memb
 import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
 import { summariseAgents } from "@aether/core/internal/maintenance/nodes/summary";
 import type { EventStore } from "@aether/store/internal/types";
-import { composeStatus, levelOf, watermarksNow } from "../cluster/member/compose-status.ts";
+import { composeStatus, featureLevelOf, watermarksNow } from "../cluster/member/compose-status.ts";
 import type { PeerStatus } from "../cluster/member/peer-status.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import type { Services } from "./services.ts";
@@ -17,7 +17,7 @@ export interface LeaderSeen {
 }
 
 /** The parts of a phase that peer statuses are made of. */
-function standing(d: Aetherd) {
+function phaseStatus(d: Aetherd) {
   const { phase } = d;
   if (phase.p === "running") {
     const { member, store, driver } = phase.services.member;
@@ -29,7 +29,7 @@ function standing(d: Aetherd) {
 }
 
 /** Who leads as far as this member knows, once it knows where that is. */
-export function leaderOf(d: Aetherd, store: EventStore): LeaderSeen | null {
+export function findLeader(d: Aetherd, store: EventStore): LeaderSeen | null {
   const { leader } = store.role;
   const node = d.book.nameOf(store.world, leader);
   const address = d.book.addressOf(store.world, leader);
@@ -39,8 +39,8 @@ export function leaderOf(d: Aetherd, store: EventStore): LeaderSeen | null {
 /** What this member tells its peers, in any phase. */
 export function ownStatus(d: Aetherd): PeerStatus {
   const { cluster, node, advertise: address } = d.configuration;
-  const { member, store, status, term, last } = standing(d);
-  const leader = store === null ? null : leaderOf(d, store);
+  const { member, store, status, term, last } = phaseStatus(d);
+  const leader = store === null ? null : findLeader(d, store);
   const watermarks = watermarksNow(d.watermarks, status);
   const self = { clusterId: cluster.id, node: node.name, build: version, member, address, clock: Date.now() };
   const composed = composeStatus({ ...self, ...d.releases.notes(), store, term, last, leader, floors: watermarks });
@@ -67,7 +67,7 @@ function unreachedBy(d: Aetherd, store: EventStore | null) {
   });
 }
 
-function agentsOf({ phase }: Aetherd) {
+function describeAgents({ phase }: Aetherd) {
   if (phase.p !== "running") return {};
   const { member, agents } = phase.services;
   return { agents: { cluster: summariseAgents(member.store.world), sessions: agents.hub.sessions, fault: agents.fault } };
@@ -76,13 +76,13 @@ function agentsOf({ phase }: Aetherd) {
 /** GET /v1/member: never waits for anybody. `role` is the phase while there is no member that takes part. */
 export function memberAnswer(d: Aetherd) {
   const { cluster, node } = d.configuration;
-  const { member, store, status, term, last } = standing(d);
+  const { member, store, status, term, last } = phaseStatus(d);
   return {
     node: node.name,
     member,
     cluster,
     role: status === null ? d.phase.p : status.role.state,
-    leader: store === null ? null : leaderOf(d, store),
+    leader: store === null ? null : findLeader(d, store),
     term,
     commit: status?.hard.commit ?? 0,
     applied: store?.applied ?? 0,
@@ -92,7 +92,7 @@ export function memberAnswer(d: Aetherd) {
     audit: store?.auditHead() ?? null,
     version,
     release: d.releases.status(),
-    featureLevel: levelOf(store),
+    featureLevel: featureLevelOf(store),
     pid: process.pid,
     started: startedAt,
     configuration: { index: d.settings.index, restart: d.settings.wantsRestart },
@@ -103,7 +103,7 @@ export function memberAnswer(d: Aetherd) {
     usage: processUsage(),
     certificate: { until: d.tls.until, fault: d.tls.fault },
     unreached: unreachedBy(d, store),
-    ...agentsOf(d),
+    ...describeAgents(d),
     index: store?.applied ?? 0,
   };
 }

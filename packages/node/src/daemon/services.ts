@@ -7,7 +7,7 @@ import type { MemberBase, Module } from "../cluster/module-contract.ts";
 import type { PeerTransport } from "../cluster/transport/peer-transport.ts";
 import { startControllers } from "../controllers.ts";
 import type { Aetherd } from "./aetherd-process.ts";
-import { leaderOf, ownStatus } from "./own-status.ts";
+import { findLeader, ownStatus } from "./own-status.ts";
 import { modules, type ModuleServices } from "../modules.ts";
 
 export interface Services extends MemberBase, ModuleServices {
@@ -32,7 +32,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     addressOf: (id) => d.dialAddressOf(store, id),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
     ownStatus: () => ownStatus(d),
-    leader: () => leaderOf(d, store),
+    leader: () => findLeader(d, store),
     agentEndpoints: {},
     stop: (handingOver) => (stopped ??= stop(handingOver)),
   };

@@ -11,8 +11,8 @@ import type { Route } from "@aether/core/internal/kernel/route";
 import { allRoutes } from "@aether/core/internal/api/routes";
 import { registry } from "@aether/core/internal/registry";
 import type { EventStore } from "@aether/store/internal/types";
-import type { PeerSight } from "../monitoring/alerts/peer-sight.ts";
-import { makeSwitches } from "../fencing/fence/switches.ts";
+import type { PeerObserver } from "../monitoring/alerts/peer-observer.ts";
+import { makeFenceDevices } from "../fencing/fence/devices.ts";
 import { makeGateway, type Gateway } from "../cluster/gateway/gateway.ts";
 import { clientTls } from "../base/pki/tls.ts";
 import { secretsForAgents } from "../workloads/secrets/serve.ts";
@@ -32,7 +32,7 @@ import type { Aetherd } from "./aetherd-process.ts";
 export interface StaleServices {
   readonly reads: WorldParts;
   readonly access: StreamService;
-  readonly sight: PeerSight;
+  readonly sight: PeerObserver;
   /** Resolves when the port for agents is free again. */
   stop(): Promise<void>;
 }
@@ -66,7 +66,13 @@ export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>
 }
 
 /** `last`: the index at which its log ends. Nothing up to there that the rows lack concerns access or secrets. */
-export function startStaleServices(d: Aetherd, store: EventStore, member: number, last: number, sight: PeerSight): StaleServices {
+export function startStaleServices(
+  d: Aetherd,
+  store: EventStore,
+  member: number,
+  last: number,
+  sight: PeerObserver,
+): StaleServices {
   const { cluster, node, dataDir } = d.configuration;
   const link = {
     submit: (_leader: number, _s: unknown, done: Parameters<Gateway["submit"]>[1]) =>
@@ -105,7 +111,7 @@ interface PortParts extends Pick<WorldParts, "store" | "gateway"> {
 function listen(d: Aetherd, { store, gateway, tickets, standbys, last }: PortParts): Promise<(() => void) | void> {
   const { configuration, dialAt, tls, log } = d;
   const [clusterId, clock] = [configuration.cluster.id, d.clock.now];
-  const { secrets } = makeSwitches({ configuration, store, dialAt, now: clock, caKeys: () => tls.caKeys() });
+  const { secrets } = makeFenceDevices({ configuration, store, dialAt, now: clock, caKeys: () => tls.caKeys() });
   return listenForAgents({
     host: configuration.listen.host,
     port: agentPortOf(configuration.listen.port),

@@ -4,7 +4,7 @@ import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
 import { certificateIssuer } from "./certificates/controller.ts";
 import { deploymentHandlers } from "./deployments/handlers.ts";
-import { judgeController } from "./deployments/judge-controller.ts";
+import { canaryAnalysisController } from "./deployments/canary-analysis-controller.ts";
 import { serviceController } from "./deployments/service-controller.ts";
 import { addressController } from "./dns/address-controller.ts";
 import { endpointController } from "./dns/endpoint-controller.ts";
@@ -36,7 +36,7 @@ export const deliveryModule = defineModule({
       interrupt: () => scaling.stop(),
     };
   },
-  controllers: (p: AuctionPorts) => [serviceController, judgeController(p)],
+  controllers: (p: AuctionPorts) => [serviceController, canaryAnalysisController(p)],
   handlers: (serve) => {
     serve(deploymentHandlers, (s) => ({ ...s.operations, agents: s.agents }));
     serve(scalingHandlers, (s) => s.scaling);

@@ -8,7 +8,7 @@ import { fenceController } from "./fence/controller.ts";
 import { powerHandlers } from "./fence/handlers.ts";
 import { powerController } from "./fence/power-controller.ts";
 import type { FencePorts } from "./fence/level-run.ts";
-import { makeSwitches } from "./fence/switches.ts";
+import { makeFenceDevices } from "./fence/devices.ts";
 
 interface Ports extends FencePorts {
   readonly node: string;
@@ -17,7 +17,7 @@ interface Ports extends FencePorts {
 
 export const fencingModule = defineModule({
   start: ({ daemon: { configuration, dialAt, clock, tls }, store, gateway, timers }: ClusterServices) => {
-    const switches = makeSwitches({ configuration, store, dialAt, now: clock.now, caKeys: () => tls.caKeys() });
+    const switches = makeFenceDevices({ configuration, store, dialAt, now: clock.now, caKeys: () => tls.caKeys() });
     return { gives: switches, controllers: [chassisController({ ...switches, gateway, timers })] };
   },
   controllers: (p: Ports) => [

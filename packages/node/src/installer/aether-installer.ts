@@ -1,8 +1,8 @@
 /** The program inside the generic image: docs/internals/metal/installer.md. */
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { thisBox as box } from "../host/boot/box.ts";
-import { findCards } from "../host/hardware/cards.ts";
+import { thisHost as box } from "../host/boot/host.ts";
+import { findNics } from "../host/hardware/nics.ts";
 import { inspectHardware, machineIdentity } from "../host/hardware/inspect.ts";
 import { factAt } from "../host/hardware/sysfs.ts";
 import { InstallClient } from "./client.ts";
@@ -27,8 +27,8 @@ async function run(settings: Settings): Promise<void> {
   const { serial, uuid, macs } = machineIdentity(box.root);
   screen.say(`installer on serial ${serial ?? "none"}, UUID ${uuid ?? "none"}, MAC ${macs.join(" ") || "none"}`);
   const neighbours = new Neighbours(box, settings.lldpSeconds);
-  const newCards = networkKeeper(box, settings.network, (line) => screen.say(line));
-  const keepNetwork = async (): Promise<void> => neighbours.listen(await newCards());
+  const newNics = networkKeeper(box, settings.network, (line) => screen.say(line));
+  const keepNetwork = async (): Promise<void> => neighbours.listen(await newNics());
   const unread = (error: unknown) => (screen.say(`the boot medium cannot be read: ${faultText(error)}`), unknownOrigin);
   const [origin] = await Promise.all([readOrigin(box).catch(unread), keepNetwork()]);
   const { addresses, token } = withAccess(settings, origin.access);
@@ -70,7 +70,7 @@ async function run(settings: Settings): Promise<void> {
 }
 
 const linksText = (): string =>
-  findCards(box.root, networkInterfaces())
+  findNics(box.root, networkInterfaces())
     .map(({ name, carrier, addresses }) => {
       const routable = addresses.filter((address) => !address.startsWith("fe80:"));
       return `${name} ${carrier ? routable.join(" ") || "has no address" : "has no link"}`;

@@ -3,7 +3,7 @@ import { factText } from "@aether/core/internal/metal/hardware/facts";
 import type { Disk } from "@aether/core/internal/metal/hardware/inventory";
 import { stepRepeatMs } from "@aether/core/internal/metal/install-protocol/calls";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import type { Box } from "../host/boot/box.ts";
+import type { Host } from "../host/boot/host.ts";
 import { Refused, type Cluster } from "./cluster.ts";
 import type { Progress } from "./disk/write.ts";
 import { faultText, InstallFault } from "./fault.ts";
@@ -11,7 +11,7 @@ import type { Origin } from "./origin.ts";
 
 /** What an order is carried out with. */
 export interface Bench {
-  readonly box: Box;
+  readonly box: Host;
   readonly cluster: Pick<Cluster, "call" | "download">;
   readonly say: (text: string) => void;
   readonly origin: Origin;
@@ -27,7 +27,7 @@ const progressMs = 5_000;
 const errorChars = 480;
 
 /** A long step ends at its next progress once the cluster has withdrawn the plan. */
-export const stepsOf =
+export const createStepRunner =
   ({ cluster, say }: Bench, plan: string): Step =>
   async (step, doing, work) => {
     await cluster.call("step", { plan, step });

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Box } from "../host/boot/box.ts";
+import type { Host } from "../host/boot/host.ts";
 import { BootVariables, type BootEntry } from "../host/boot/efi-variables.ts";
 import { entryNames, espFiles, espName } from "../host/boot/esp.ts";
 import { findDisks, type FoundDisk } from "../host/hardware/disks.ts";
@@ -16,12 +16,12 @@ const espsOf = (disk: FoundDisk): readonly Partition[] =>
 
 /** First in the firmware's order, and next whatever order the firmware prefers. */
 export async function prefer(
-  box: Box,
+  host: Host,
   what: "system" | "installer",
   { sectorBytes }: FoundDisk,
   partition: Partition,
 ): Promise<void> {
-  const variables = new BootVariables(box.root);
+  const variables = new BootVariables(host.root);
   const file = what === "system" ? espFiles.fallback : espFiles.installer;
   const entry: BootEntry = { description: entryNames[what], partition, sectorBytes, file };
   const number = await variables.save(entry);
@@ -30,9 +30,9 @@ export async function prefer(
 }
 
 /** Moves the boot loaders of a disk from EFI to EFI.old. The installer's copy and all data stay. */
-export async function disableLoaders(box: Box, disk: FoundDisk): Promise<void> {
+export async function disableLoaders(host: Host, disk: FoundDisk): Promise<void> {
   for (const partition of espsOf(disk))
-    await box.mounted({ disk: disk.name, partition }, "vfat", "rw", async (folder) => {
+    await host.mounted({ disk: disk.name, partition }, "vfat", "rw", async (folder) => {
       const loaders = (await readdir(join(folder, "EFI")).catch(() => [])).filter((name) => name.toLowerCase() !== "aether");
       for (const name of loaders) {
         await mkdir(join(folder, "EFI.old"), { recursive: true });
@@ -46,11 +46,11 @@ export async function disableLoaders(box: Box, disk: FoundDisk): Promise<void> {
  * Makes the next boot start a system on a disk, and returns that disk; null if there is none. The firmware's own entries come first, in its
  * order. Then a disk with a fallback loader, one of Aether's before others.
  */
-export async function bootDiskNext(box: Box): Promise<FoundDisk | null> {
-  const disks = (await findDisks(box.root)).filter(({ facts }) => !facts.bootMedium);
-  const variables = new BootVariables(box.root);
+export async function bootDiskNext(host: Host): Promise<FoundDisk | null> {
+  const disks = (await findDisks(host.root)).filter(({ facts }) => !facts.bootMedium);
+  const variables = new BootVariables(host.root);
   const holds = ({ name }: FoundDisk, partition: Partition, file: string): Promise<boolean> =>
-    box.mounted({ disk: name, partition }, "vfat", "ro", async (folder) => existsSync(join(folder, file))).catch(() => false);
+    host.mounted({ disk: name, partition }, "vfat", "ro", async (folder) => existsSync(join(folder, file))).catch(() => false);
   const ours = disks.filter((disk) => aetherEsp(disk) !== undefined);
   for (const entry of await variables.inOrder()) {
     const disk = disks.find((each) => espsOf(each).some(({ uuid }) => uuid === entry.partition));
@@ -63,6 +63,6 @@ export async function bootDiskNext(box: Box): Promise<FoundDisk | null> {
   }
   for (const disk of ours.length > 0 ? ours : disks)
     for (const partition of espsOf(disk))
-      if (await holds(disk, partition, espFiles.fallback)) return prefer(box, "system", disk, partition).then(() => disk);
+      if (await holds(disk, partition, espFiles.fallback)) return prefer(host, "system", disk, partition).then(() => disk);
   return null;
 }

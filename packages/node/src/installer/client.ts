@@ -63,14 +63,14 @@ export class InstallClient {
     this.#try(async () => {
       const waitMs = silenceMs + (name === "order" ? pollMs : 0);
       const response = await this.#send("POST", installPath + name, {}, waitMs, JSON.stringify(body));
-      return response.statusCode === 200 ? ((await readJson(response)) as never) : refusalOf(response);
+      return response.statusCode === 200 ? ((await readJson(response)) as never) : readRefusal(response);
     });
 
   /** The plan's artifact from `offset` on. The stream fails when the member falls silent. */
   download(digest: string, offset: number): Promise<IncomingMessage | CallRefusal> {
     return this.#try(async () => {
       const response = await this.#send("GET", installArtifactsPath + digest, { range: `bytes=${offset}-` }, 4 * silenceMs);
-      return response.statusCode === 206 ? response : refusalOf(response);
+      return response.statusCode === 206 ? response : readRefusal(response);
     });
   }
 
@@ -140,7 +140,7 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
   return JSON.parse(text);
 }
 
-async function refusalOf(response: IncomingMessage): Promise<CallRefusal> {
+async function readRefusal(response: IncomingMessage): Promise<CallRefusal> {
   const problem = (await readJson(response).catch(() => null)) as Partial<CallRefusal> | null;
   if (typeof problem?.reason !== "string") throw new Error(`it answers ${response.statusCode}; it may be older than 0.5.0`);
   return { rejected: true, reason: problem.reason, message: problem.message ?? "", hint: problem.hint ?? "" };

@@ -8,11 +8,11 @@ import { diskText, isSpared, resolveRootDisk } from "@aether/core/internal/metal
 import { systemDigest, type Order } from "@aether/core/internal/metal/install-protocol/calls";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
 import { espFiles, replaceFile } from "../host/boot/esp.ts";
-import { findCards } from "../host/hardware/cards.ts";
+import { findNics } from "../host/hardware/nics.ts";
 import { findDisks, type FoundDisk } from "../host/hardware/disks.ts";
-import { targetOf } from "../host/hardware/sysfs.ts";
+import { resolveLink } from "../host/hardware/sysfs.ts";
 import { certificateRequest, makeKey } from "../agent/link/keys.ts";
-import { stepsOf, type Bench } from "./attempt.ts";
+import { createStepRunner, type Bench } from "./attempt.ts";
 import { aetherEsp, disableLoaders, prefer } from "./boot-order.ts";
 import { mib } from "./disk/layout.ts";
 import { confirmDisk, resolveWipes, type PinnedWipe } from "./disk/pinned.ts";
@@ -36,7 +36,7 @@ export async function install(bench: Bench, { plan, assignment, secrets }: Order
   );
   const id = "fault" in resolved ? null : resolved.id;
   const { attempt } = await cluster.call("begin", { plan: plan.digest, token: secrets.installToken, disk: id });
-  const step = stepsOf(bench, plan.digest);
+  const step = createStepRunner(bench, plan.digest);
   const digest = systemDigest(plan.system);
   const file = new SystemFile(cluster.download(digest, plan.systemBytes ?? 0), digest);
   try {
@@ -93,9 +93,9 @@ async function check(
       `the disk policy spares ${spared.disk.facts.name}, which the plan wipes`,
       "check the policy, and boot the machine again",
     );
-  if (targetOf(box.root, "sys/firmware/efi") === "")
+  if (resolveLink(box.root, "sys/firmware/efi") === "")
     throw new InstallFault("the machine was not started by UEFI", "turn off legacy boot (CSM) in the firmware");
-  const macs = findCards(box.root).map(({ mac }) => mac);
+  const macs = findNics(box.root).map(({ mac }) => mac);
   const lost = plan.network.cards.find((mac) => !macs.includes(mac));
   if (lost !== undefined)
     throw new InstallFault(`the plan's network card ${lost} is gone`, "check the cards, and boot the machine again");

@@ -19,68 +19,68 @@ const withPolicy = (plan: InstallPlan, more: Partial<InstallPlan["diskPolicy"]>)
 });
 
 /** As the firmware does: BootNext becomes BootCurrent. */
-async function reboot(box: FileBox): Promise<string | undefined> {
-  box.put("", { [variable("BootCurrent")]: readFileSync(box.at(variable("BootNext"))) });
-  rmSync(box.at(variable("BootNext")));
-  return (await box.variables.current())?.description;
+async function reboot(host: FileBox): Promise<string | undefined> {
+  host.put("", { [variable("BootCurrent")]: readFileSync(host.at(variable("BootNext"))) });
+  rmSync(host.at(variable("BootNext")));
+  return (await host.variables.current())?.description;
 }
 
 /** What could boot at each moment of `work`, without repetitions. */
-async function moments(box: FileBox, work: () => Promise<void>): Promise<readonly string[]> {
-  const seen = [box.bootable().join(", ")];
-  box.afterEach = () => void seen.push(box.bootable().join(", "));
+async function moments(host: FileBox, work: () => Promise<void>): Promise<readonly string[]> {
+  const seen = [host.bootable().join(", ")];
+  host.afterEach = () => void seen.push(host.bootable().join(", "));
   await work();
-  box.afterEach = () => undefined;
+  host.afterEach = () => undefined;
   return seen.filter((each, at) => each !== seen[at - 1]);
 }
 
-function scribble(box: FileBox, disk: string, offset: number): void {
-  const file = openSync(box.at("dev", disk), "r+");
+function scribble(host: FileBox, disk: string, offset: number): void {
+  const file = openSync(host.at("dev", disk), "r+");
   writeSync(file, "old secret", offset);
   closeSync(file);
 }
-const holdsSecret = (box: FileBox, disk: string): boolean => readFileSync(box.at("dev", disk)).includes("old secret");
+const holdsSecret = (host: FileBox, disk: string): boolean => readFileSync(host.at("dev", disk)).includes("old secret");
 
 describe.skipIf(!hasDiskTools)("an installation", () => {
   it("writes the chosen disk as the policy lays it out, plants the identity, and leaves the other disk alone", async () => {
-    const box = new FileBox();
-    const [system, other] = [box.system(), (scribble(box, "vdb", 0), box.digestOf("vdb"))];
+    const host = new FileBox();
+    const [system, other] = [host.system(), (scribble(host, "vdb", 0), host.digestOf("vdb"))];
     const partitions = [
       { label: "swap", sizeBytes: 2 * mib, filesystem: "swap" },
       { label: "data", filesystem: "ext4", mount: "/srv" },
     ] as const;
     const plan = withPolicy(planFor(system), { layout: { espBytes: 36 * mib, rootBytes: 24 * mib, partitions } });
-    box.put("etc", { "resolv.conf": "nameserver 192.0.2.53\n" });
-    await box.install(system, plan);
+    host.put("etc", { "resolv.conf": "nameserver 192.0.2.53\n" });
+    await host.install(system, plan);
 
-    expect(box.calls.map(({ name, request }) => (request["step"] as string | undefined) ?? name).join(" ")).toBe(
+    expect(host.calls.map(({ name, request }) => (request["step"] as string | undefined) ?? name).join(" ")).toBe(
       "begin check partition wipe write identity certify boot-loader receipt",
     );
-    expect(box.calls.at(-1)?.request).toMatchObject({ disk: "serial:A", system: expect.stringMatching(/^sha256:/) });
-    expect(box.digestOf("vdb")).toBe(other);
-    expect(box.tool(["sfdisk", "--verify", "dev/vda"])).toContain("No errors detected");
-    const [esp, root, swap, data] = box.table("vda");
-    expect(box.table("vda").map(({ size }) => size / 2048)).toEqual([36, 24, 2, 16]);
-    expect(box.fatFile("vda", esp!, "EFI/BOOT/BOOTX64.EFI")).toBe(`new system aether.root=${root?.name} quiet`);
+    expect(host.calls.at(-1)?.request).toMatchObject({ disk: "serial:A", system: expect.stringMatching(/^sha256:/) });
+    expect(host.digestOf("vdb")).toBe(other);
+    expect(host.tool(["sfdisk", "--verify", "dev/vda"])).toContain("No errors detected");
+    const [esp, root, swap, data] = host.table("vda");
+    expect(host.table("vda").map(({ size }) => size / 2048)).toEqual([36, 24, 2, 16]);
+    expect(host.fatFile("vda", esp!, "EFI/BOOT/BOOTX64.EFI")).toBe(`new system aether.root=${root?.name} quiet`);
     expect(root?.name).toMatch(/^aether-root-(?!0{8})[0-9a-f]{8}$/);
-    expect(box.tool(["dumpe2fs", "-h", `dev/vda?offset=${37 * mib}`])).toMatch(/^Block count: +6144$/m);
-    const [disk] = await findDisks(box.root);
+    expect(host.tool(["dumpe2fs", "-h", `dev/vda?offset=${37 * mib}`])).toMatch(/^Block count: +6144$/m);
+    const [disk] = await findDisks(host.root);
     expect(disk?.facts.content.signatures.map(({ type }) => type)).toEqual(["vfat", "ext4", "swap", "ext4"]);
-    expect(await reboot(box)).toBe("Aether");
-    expect((await box.variables.inOrder()).map(({ description }) => description)).toEqual(["Aether", "Aether installer"]);
+    expect(await reboot(host)).toBe("Aether");
+    expect((await host.variables.inOrder()).map(({ description }) => description)).toEqual(["Aether", "Aether installer"]);
 
-    await box.mounted({ disk: "vda", partition: disk!.contents!.partitions[1]! }, "ext4", "ro", async (folder) => {
+    await host.mounted({ disk: "vda", partition: disk!.contents!.partitions[1]! }, "ext4", "ro", async (folder) => {
       const text = (path: string): string => readFileSync(join(folder, path), "utf8");
       const agent = join(folder, "var/lib/aether-agent");
       expect(await agentFolder(agent).readIdentity()).toMatchObject({ name: "worker-1", addresses: ["192.0.2.1:8401"] });
-      const request = box.calls.find(({ name }) => name === "certify")?.request["request"] as string;
+      const request = host.calls.find(({ name }) => name === "certify")?.request["request"] as string;
       const publicKey = createPublicKey(text("var/lib/aether-agent/agent.key")).export({ type: "spki", format: "pem" });
-      expect(box.tool(["openssl", "req", "-verify", "-noout", "-pubkey"], request)).toContain(publicKey);
+      expect(host.tool(["openssl", "req", "-verify", "-noout", "-pubkey"], request)).toContain(publicKey);
       const modes = [agent, join(agent, "agent.key"), join(folder, "root/.ssh"), join(folder, "etc/ssh")];
       expect(modes.map((path) => (statSync(path).mode & 0o777).toString(8))).toEqual(["700", "600", "700", "755"]);
       const hostKey = join(folder, "etc/ssh/ssh_host_ed25519_key");
-      expect(box.tool(["ssh-keygen", "-y", "-f", hostKey]).trim()).toBe(text("etc/ssh/ssh_host_ed25519_key.pub").trim());
-      expect(box.said.join("\n")).toContain(box.tool(["ssh-keygen", "-l", "-f", hostKey]).split(" ")[1]);
+      expect(host.tool(["ssh-keygen", "-y", "-f", hostKey]).trim()).toBe(text("etc/ssh/ssh_host_ed25519_key.pub").trim());
+      expect(host.said.join("\n")).toContain(host.tool(["ssh-keygen", "-l", "-f", hostKey]).split(" ")[1]);
       expect(text("root/.ssh/authorized_keys")).toBe(`${plan.sshKeys[0]}\n`);
       expect(JSON.parse(text("etc/aether/machine.json"))).toMatchObject({ machine: "box-1", plan: plan.digest });
       expect([text("etc/os-release"), text("etc/hostname"), text("etc/resolv.conf")]).toEqual([
@@ -96,10 +96,10 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
   });
 
   it("never has two systems or half of one to boot, and without a medium always has the installer", async () => {
-    const box = new FileBox();
-    const [old, system] = [box.system("old"), box.system()];
-    await box.install(old, planFor(old, "B"));
-    expect(await moments(box, () => box.install(system))).toEqual([
+    const host = new FileBox();
+    const [old, system] = [host.system("old"), host.system()];
+    await host.install(old, planFor(old, "B"));
+    expect(await moments(host, () => host.install(system))).toEqual([
       "vdb: the installer, vdb: old system",
       "vda: the installer, vdb: the installer, vdb: old system",
       "vda: the installer, vdb: the installer",
@@ -107,13 +107,13 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
     ]);
 
     // The agent asks for the installer, which then runs from the disk that it writes.
-    await expect(bootInstallerNext({ addresses: [] }, box)).rejects.toThrow("did not install this system");
-    box.put("etc/aether", { "machine.json": JSON.stringify({ esp: box.table("vda")[0]?.uuid.toLowerCase() }) });
-    await bootInstallerNext({ addresses: ["192.0.2.9:8401"] }, box);
-    expect(await reboot(box)).toBe("Aether installer");
-    const origin = await readOrigin(box);
+    await expect(bootInstallerNext({ addresses: [] }, host)).rejects.toThrow("did not install this system");
+    host.put("etc/aether", { "machine.json": JSON.stringify({ esp: host.table("vda")[0]?.uuid.toLowerCase() }) });
+    await bootInstallerNext({ addresses: ["192.0.2.9:8401"] }, host);
+    expect(await reboot(host)).toBe("Aether installer");
+    const origin = await readOrigin(host);
     expect([origin.image?.toString(), origin.access]).toEqual(["the installer", '{"addresses":["192.0.2.9:8401"]}']);
-    expect(await moments(box, () => box.install(old, planFor(old), origin))).toEqual([
+    expect(await moments(host, () => host.install(old, planFor(old), origin))).toEqual([
       "vda: the installer, vda: new system, vdb: the installer",
       "vda: the installer, vdb: the installer",
       "vda: the installer, vda: old system, vdb: the installer",
@@ -121,110 +121,110 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
   });
 
   it("boots nothing of a system with a wrong digest, and the next attempt ends well", async () => {
-    const box = new FileBox();
-    const system = box.system();
+    const host = new FileBox();
+    const system = host.system();
     const damaged = Buffer.from(system).fill(1, system.length - 1);
-    await expect(box.install(damaged, planFor(system))).rejects.toThrow("arrived with the digest");
-    expect(box.calls.at(-1)?.request).toMatchObject({ step: "write", final: false });
-    expect(box.bootable()).toEqual(["vda: the installer"]);
-    expect(await bootDiskNext(box)).toBeNull();
-    expect(await reboot(box)).toBe("Aether installer");
-    await box.install(system, planFor(system), await readOrigin(box));
-    await reboot(box);
+    await expect(host.install(damaged, planFor(system))).rejects.toThrow("arrived with the digest");
+    expect(host.calls.at(-1)?.request).toMatchObject({ step: "write", final: false });
+    expect(host.bootable()).toEqual(["vda: the installer"]);
+    expect(await bootDiskNext(host)).toBeNull();
+    expect(await reboot(host)).toBe("Aether installer");
+    await host.install(system, planFor(system), await readOrigin(host));
+    await reboot(host);
 
     // Firmware that has lost its entries, and starts the medium.
-    rmSync(box.at("sys/firmware/efi/efivars"), { recursive: true });
-    box.put("sys/firmware/efi/efivars", {});
-    expect((await bootDiskNext(box))?.name).toBe("vda");
-    expect(await reboot(box)).toBe("Aether");
+    rmSync(host.at("sys/firmware/efi/efivars"), { recursive: true });
+    host.put("sys/firmware/efi/efivars", {});
+    expect((await bootDiskNext(host))?.name).toBe("vda");
+    expect(await reboot(host)).toBe("Aether");
   });
 
   it("writes nothing if an earlier plan wipes a disk that its policy protects", async () => {
-    const box = new FileBox();
-    const [system, before] = [box.system(), [box.digestOf("vda"), box.digestOf("vdb")]];
+    const host = new FileBox();
+    const [system, before] = [host.system(), [host.digestOf("vda"), host.digestOf("vdb")]];
     const wipes = ["A", "B"].map((serial) => ({ id: `serial:${serial}`, wipe: "erase" as const }));
     const plan = withPolicy(planFor(system, "A", { wipes }), { protect: [{ name: "/dev/disk/by-id/virtio-B" }] });
-    await expect(box.install(system, plan)).rejects.toThrow("the disk policy spares /dev/vdb");
-    expect([box.digestOf("vda"), box.digestOf("vdb")]).toEqual(before);
+    await expect(host.install(system, plan)).rejects.toThrow("the disk policy spares /dev/vdb");
+    expect([host.digestOf("vda"), host.digestOf("vdb")]).toEqual(before);
   });
 
   it("erases what the plan lists, and spares a protected older system", async () => {
-    const box = new FileBox();
-    const system = box.system();
-    await box.install(system, planFor(system, "B"));
-    const before = box.digestOf("vdb");
-    for (const offset of [100_000, 20 * mib, 70 * mib, 80 * mib - 50_000]) scribble(box, "vda", offset);
+    const host = new FileBox();
+    const system = host.system();
+    await host.install(system, planFor(system, "B"));
+    const before = host.digestOf("vdb");
+    for (const offset of [100_000, 20 * mib, 70 * mib, 80 * mib - 50_000]) scribble(host, "vda", offset);
     const plan = planFor(system, "A", { wipes: [{ id: "serial:A", wipe: "erase" }] });
-    await box.install(system, withPolicy(plan, { protect: [{ name: "vdb" }] }));
-    expect([holdsSecret(box, "vda"), box.digestOf("vdb")]).toEqual([false, before]);
+    await host.install(system, withPolicy(plan, { protect: [{ name: "vdb" }] }));
+    expect([holdsSecret(host, "vda"), host.digestOf("vdb")]).toEqual([false, before]);
 
-    scribble(box, "vda", 70 * mib);
-    scribble(box, "vdb", 70 * mib);
+    scribble(host, "vda", 70 * mib);
+    scribble(host, "vdb", 70 * mib);
     const wipes = [
       { id: "serial:A", wipe: "erase" },
       { id: "serial:B", wipe: "metadata" },
     ] as const;
-    await wipeMachine(box.bench(), { order: "wipe", plan: { ...plan, action: "wipe", wipes }, secrets: { installToken: "" } });
-    expect(box.calls.at(-1)).toMatchObject({ name: "receipt", request: { disk: "serial:A", system: null } });
-    expect(readFileSync(box.at("dev/vda")).equals(Buffer.alloc(80 * mib))).toBe(true);
-    expect(holdsSecret(box, "vdb")).toBe(true);
-    expect(box.tool(["wipefs", "--no-act", "dev/vdb"])).toBe("");
-    expect(() => box.tool(["blkid", "-p", "-O", `${37 * mib}`, "dev/vdb"])).toThrow();
+    await wipeMachine(host.bench(), { order: "wipe", plan: { ...plan, action: "wipe", wipes }, secrets: { installToken: "" } });
+    expect(host.calls.at(-1)).toMatchObject({ name: "receipt", request: { disk: "serial:A", system: null } });
+    expect(readFileSync(host.at("dev/vda")).equals(Buffer.alloc(80 * mib))).toBe(true);
+    expect(holdsSecret(host, "vdb")).toBe(true);
+    expect(host.tool(["wipefs", "--no-act", "dev/vdb"])).toBe("");
+    expect(() => host.tool(["blkid", "-p", "-O", `${37 * mib}`, "dev/vdb"])).toThrow();
   });
 
   it("gives a disk with sectors of 4 KiB a table in those sectors, and an ESP large enough for FAT32", async () => {
-    const box = new FileBox(280 * mib);
-    box.put("sys/block/vda", { "queue/logical_block_size": "4096" });
+    const host = new FileBox(280 * mib);
+    host.put("sys/block/vda", { "queue/logical_block_size": "4096" });
     // A file has no sector size to ask for, and older sfdisk cannot be told one. fdisk reads the same script.
-    const run = box.run.bind(box);
-    box.run = ([program = "", ...args], input = "") => {
+    const run = host.run.bind(host);
+    host.run = ([program = "", ...args], input = "") => {
       if (program !== "sfdisk") return run([program, ...(program === "mkfs.vfat" ? ["-S", "4096"] : []), ...args], input);
-      box.put("", { script: input });
+      host.put("", { script: input });
       return run(["fdisk", "-b", "4096", "dev/vda"], "I\nscript\nw\n");
     };
-    await box.install(box.system());
-    expect(box.tool(["fdisk", "-b", "4096", "dev/vda"], "v\nq\n")).toContain("No errors detected");
-    const partition = (await findDisks(box.root))[0]!.contents!.partitions[0]!;
-    const checked = await box.withDevice({ disk: "vda", partition }, async (path) => box.tool(["fsck.vfat", "-nv", path]));
+    await host.install(host.system());
+    expect(host.tool(["fdisk", "-b", "4096", "dev/vda"], "v\nq\n")).toContain("No errors detected");
+    const partition = (await findDisks(host.root))[0]!.contents!.partitions[0]!;
+    const checked = await host.withDevice({ disk: "vda", partition }, async (path) => host.tool(["fsck.vfat", "-nv", path]));
     expect(Number(/(\d+) data clusters/.exec(checked)?.[1])).toBeGreaterThanOrEqual(65_525);
   });
 
   it("does not write a disk that has got data since its inspection, if only a RAID's mark at its end", async () => {
-    const box = new FileBox();
-    const system = box.system();
-    box.reported.push(...(await findDisks(box.root)).map(({ facts }) => facts));
-    scribble(box, "vda", 80 * mib - 8_192);
-    await expect(box.install(system)).rejects.toThrow("has changed since the inspection");
-    expect([holdsSecret(box, "vda"), box.table("vda"), box.reported]).toEqual([true, [], []]);
+    const host = new FileBox();
+    const system = host.system();
+    host.reported.push(...(await findDisks(host.root)).map(({ facts }) => facts));
+    scribble(host, "vda", 80 * mib - 8_192);
+    await expect(host.install(system)).rejects.toThrow("has changed since the inspection");
+    expect([holdsSecret(host, "vda"), host.table("vda"), host.reported]).toEqual([true, [], []]);
   });
 
   it("does not write a disk that has taken the name of the plan's, or one on two paths", async () => {
-    const box = new FileBox();
-    const system = box.system();
+    const host = new FileBox();
+    const system = host.system();
     const plan = planFor(system);
-    scribble(box, "vdb", 0);
-    box.afterEach = () => box.put("sys/block/vdb", { serial: "C" });
+    scribble(host, "vdb", 0);
+    host.afterEach = () => host.put("sys/block/vdb", { serial: "C" });
     const both = { ...plan, wipes: [...plan.wipes, { id: "serial:B", wipe: "erase" } as const] };
-    await expect(box.install(system, both)).rejects.toThrow("/dev/vdb is no longer the plan's disk serial:B");
-    expect(holdsSecret(box, "vdb")).toBe(true);
+    await expect(host.install(system, both)).rejects.toThrow("/dev/vdb is no longer the plan's disk serial:B");
+    expect(holdsSecret(host, "vdb")).toBe(true);
 
-    for (const disk of ["vda", "vdb"]) box.put(`sys/block/${disk}`, { serial: "LUN", wwid: "naa.600a098038303053" });
+    for (const disk of ["vda", "vdb"]) host.put(`sys/block/${disk}`, { serial: "LUN", wwid: "naa.600a098038303053" });
     const id = "path:/dev/disk/by-path/pci-0000:00:03.0";
     const byPath = withPolicy({ ...plan, root: id, wipes: [{ id, wipe: "metadata" }] }, { root: { name: "s== /dev/vda" } });
-    await expect(box.install(system, byPath)).rejects.toThrow("one disk on two paths");
+    await expect(host.install(system, byPath)).rejects.toThrow("one disk on two paths");
   });
 
   it("writes nothing when a check fails, and says what to do", async () => {
-    const box = new FileBox();
-    const system = box.system();
+    const host = new FileBox();
+    const system = host.system();
     const plan = planFor(system);
     const refused = async (words: string, changed: InstallPlan, artifact = system): Promise<void> => {
-      await expect(box.install(artifact, changed)).rejects.toThrow(words);
-      expect(box.calls.at(-1)?.request).toMatchObject({ step: "check", final: true, error: expect.stringContaining("; ") });
-      expect(["vda", "vdb"].map((disk) => statSync(box.at("dev", disk)).blocks)).toEqual([0, 0]);
+      await expect(host.install(artifact, changed)).rejects.toThrow(words);
+      expect(host.calls.at(-1)?.request).toMatchObject({ step: "check", final: true, error: expect.stringContaining("; ") });
+      expect(["vda", "vdb"].map((disk) => statSync(host.at("dev", disk)).blocks)).toEqual([0, 0]);
     };
     await refused("no longer choose serial:A", withPolicy(plan, { root: {} }));
-    expect(box.calls[0]).toMatchObject({ name: "begin", request: { disk: null } });
+    expect(host.calls[0]).toMatchObject({ name: "begin", request: { disk: null } });
     await refused("serial:C is gone", { ...plan, wipes: [...plan.wipes, { id: "serial:C", wipe: "erase" }] });
     await refused("card 52:54:00:00:00:09 is gone", { ...plan, network: { ...plan.network, cards: ["52:54:00:00:00:09"] } });
     await refused(
@@ -235,12 +235,12 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
     await refused("no nixos-install", { ...plan, system: { driver: "nixos", flake: "/fleet", attribute: "worker" } });
 
     // The disk has become the boot medium.
-    box.tool(["mkfs.vfat", "-n", "AETHER-INST", "dev/vda"]);
-    box.put("", { stick: "from the stick" });
-    box.tool(["mmd", "-i", "dev/vda", "::EFI", "::EFI/BOOT"]);
-    box.tool(["mcopy", "-i", "dev/vda", "stick", "::EFI/BOOT/BOOTX64.EFI"]);
-    const medium = box.digestOf("vda");
-    await expect(box.install(system)).rejects.toThrow("serial:A is gone, cannot be written");
-    expect([box.digestOf("vda"), (await readOrigin(box)).image?.toString()]).toEqual([medium, "from the stick"]);
+    host.tool(["mkfs.vfat", "-n", "AETHER-INST", "dev/vda"]);
+    host.put("", { stick: "from the stick" });
+    host.tool(["mmd", "-i", "dev/vda", "::EFI", "::EFI/BOOT"]);
+    host.tool(["mcopy", "-i", "dev/vda", "stick", "::EFI/BOOT/BOOTX64.EFI"]);
+    const medium = host.digestOf("vda");
+    await expect(host.install(system)).rejects.toThrow("serial:A is gone, cannot be written");
+    expect([host.digestOf("vda"), (await readOrigin(host)).image?.toString()]).toEqual([medium, "from the stick"]);
   });
 });

@@ -3,7 +3,7 @@ import { aDisk, anInventory } from "@aether/core/internal/metal/hardware/testing
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { casesOf, FakeRoot } from "../host/hardware/testing/fake-root.ts";
 import type { Call } from "./client.ts";
-import { stepsOf } from "./attempt.ts";
+import { createStepRunner } from "./attempt.ts";
 import { Cluster } from "./cluster.ts";
 import { consoleLine } from "./console.ts";
 import { followOrders, type OrderPorts } from "./orders.ts";
@@ -123,7 +123,7 @@ it("repeats the report of a long step, and ends the step when the plan is withdr
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   onTestFinished(() => void vi.useRealTimers());
   const { log, ports } = scripted(announced, {}, {}, refusal("conflict"));
-  const work = stepsOf(ports, "plan")("wipe", "wiping", async (progress) => {
+  const work = createStepRunner(ports, "plan")("wipe", "wiping", async (progress) => {
     for (let minute = 0; minute < 9; minute++, progress(minute, 9)) await vi.advanceTimersByTimeAsync(60_000);
   });
   await expect(work).rejects.toThrow("conflict");
@@ -139,13 +139,13 @@ describe("the image's settings", () => {
   const parse = (more: object) => parseSettings(Buffer.from(JSON.stringify({ ...fields, ...more })));
 
   it("count only on an initramfs", () => {
-    const box = new FakeRoot();
-    box.put("proc/self", { mounts: "rootfs / rootfs rw 0 0\n" });
-    expect(imageSettings(box.root)).toBeNull();
-    box.put("etc/aether", { "installer.json": `\uFEFF${JSON.stringify(fields)}\r\n` });
-    expect(imageSettings(box.root)?.addresses).toEqual(fields.addresses);
-    box.put("proc/self", { mounts: "rootfs / rootfs rw 0 0\n/dev/sda2 / ext4 rw 0 0\n" });
-    expect(imageSettings(box.root)).toBeNull();
+    const host = new FakeRoot();
+    host.put("proc/self", { mounts: "rootfs / rootfs rw 0 0\n" });
+    expect(imageSettings(host.root)).toBeNull();
+    host.put("etc/aether", { "installer.json": `\uFEFF${JSON.stringify(fields)}\r\n` });
+    expect(imageSettings(host.root)?.addresses).toEqual(fields.addresses);
+    host.put("proc/self", { mounts: "rootfs / rootfs rw 0 0\n/dev/sda2 / ext4 rw 0 0\n" });
+    expect(imageSettings(host.root)).toBeNull();
   });
 
   it("name what is wrong", () => {

@@ -1,7 +1,7 @@
 /** Where the running installer was started from. It is read at once, because a person may take the stick to the next machine. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Box } from "../host/boot/box.ts";
+import type { Host } from "../host/boot/host.ts";
 import { BootVariables } from "../host/boot/efi-variables.ts";
 import { entryNames, espFiles } from "../host/boot/esp.ts";
 import { findDisks, mediumLabel } from "../host/hardware/disks.ts";
@@ -16,9 +16,9 @@ export interface Origin {
 
 export const unknownOrigin: Origin = { image: null, esp: null, access: null };
 
-export async function readOrigin(box: Box): Promise<Origin> {
-  const current = await new BootVariables(box.root).current().catch(() => undefined);
-  const volumes = (await findDisks(box.root)).flatMap(({ name, contents, facts }) => {
+export async function readOrigin(host: Host): Promise<Origin> {
+  const current = await new BootVariables(host.root).current().catch(() => undefined);
+  const volumes = (await findDisks(host.root)).flatMap(({ name, contents, facts }) => {
     const whole = { number: 0, start: 0, bytes: facts.bytes, type: "", uuid: "", name: "", attributes: 0n };
     return [{ ...whole, signature: contents?.signature }, ...(contents?.partitions ?? [])].map((partition) => ({
       disk: name,
@@ -29,7 +29,7 @@ export async function readOrigin(box: Box): Promise<Origin> {
     ({ partition }) => current?.description === entryNames.installer && partition.uuid === current.partition,
   );
   if (copy !== undefined)
-    return box.mounted(copy, "vfat", "ro", async (folder) => ({
+    return host.mounted(copy, "vfat", "ro", async (folder) => ({
       image: await readFile(join(folder, espFiles.installer)),
       esp: copy.partition.uuid,
       access: await readFile(join(folder, espFiles.settings), "utf8").catch(() => null),
@@ -38,6 +38,6 @@ export async function readOrigin(box: Box): Promise<Origin> {
   if (medium === undefined) return unknownOrigin;
   return {
     ...unknownOrigin,
-    image: await box.mounted(medium, "vfat", "ro", (folder) => readFile(join(folder, espFiles.fallback))),
+    image: await host.mounted(medium, "vfat", "ro", (folder) => readFile(join(folder, espFiles.fallback))),
   };
 }

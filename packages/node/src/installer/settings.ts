@@ -47,7 +47,7 @@ const networkRules: Readonly<Record<keyof ImageNetwork, (value: unknown) => bool
 export function parseSettings(bytes: Uint8Array): Settings {
   const wrong = (key: string): InstallFault => new InstallFault(`${settingsFile} has no valid ${key}`, "build the image again");
   const decoded = decodeText(bytes);
-  const { format, addresses, token, network = {}, lldpSeconds } = fieldsOf("text" in decoded ? decoded.text : "");
+  const { format, addresses, token, network = {}, lldpSeconds } = parseFields("text" in decoded ? decoded.text : "");
   const parsed = typeof token === "string" ? parseToken(token) : null;
   if (format !== 1) throw wrong("format");
   if (!isAddresses(addresses)) throw wrong("addresses");
@@ -61,7 +61,7 @@ export function parseSettings(bytes: Uint8Array): Settings {
 
 /** With what the agent left on the ESP. What is damaged there is ignored. */
 export function withAccess(settings: Settings, text: string | null): Settings {
-  const access: { readonly [Key in keyof InstallerAccess]?: unknown } = fieldsOf(text ?? "");
+  const access: { readonly [Key in keyof InstallerAccess]?: unknown } = parseFields(text ?? "");
   const hex = (value: unknown, otherwise: string): string =>
     typeof value === "string" && /^[0-9a-f]{32}$/.test(value) ? value : otherwise;
   const { token, addresses } = settings;
@@ -74,4 +74,4 @@ export function withAccess(settings: Settings, text: string | null): Settings {
   };
 }
 
-const fieldsOf = (text: string): Readonly<Record<string, unknown>> => ({ ...(parseJson(text) as object) });
+const parseFields = (text: string): Readonly<Record<string, unknown>> => ({ ...(parseJson(text) as object) });

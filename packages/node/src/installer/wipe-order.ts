@@ -6,9 +6,9 @@
  */
 import { diskText } from "@aether/core/internal/metal/objects/disks";
 import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
-import type { Box } from "../host/boot/box.ts";
+import type { Host } from "../host/boot/host.ts";
 import { findDisks, type FoundDisk } from "../host/hardware/disks.ts";
-import { stepsOf, type Bench } from "./attempt.ts";
+import { createStepRunner, type Bench } from "./attempt.ts";
 import { aetherEsp, disableLoaders, prefer } from "./boot-order.ts";
 import { confirmDisk, pinned, resolveWipes, type PinnedWipe } from "./disk/pinned.ts";
 import { clear, tableExtents, wipeExtents } from "./disk/wipe.ts";
@@ -23,7 +23,7 @@ export async function wipeMachine(bench: Bench, { plan, secrets }: Order & { rea
     token: secrets.installToken,
     disk: pinned(first, disks) === undefined ? null : first,
   });
-  const step = stepsOf(bench, plan.digest);
+  const step = createStepRunner(bench, plan.digest);
   const wipes = await step("check", "checking the disks", async () => resolveWipes(plan, disks, bench.reported.splice(0)));
   await returnAfterPowerCut(bench, disks);
   // The system's disk stops booting first and is cleared last, because it holds the installer's copy.
@@ -54,5 +54,5 @@ export async function wipeDisk({ box, say }: Bench, target: PinnedWipe, progress
   await forgetPartitions(box, disk);
 }
 
-const forgetPartitions = (box: Box, { path }: FoundDisk): Promise<unknown> =>
-  box.run(["blockdev", "--rereadpt", path]).catch(() => undefined);
+const forgetPartitions = (host: Host, { path }: FoundDisk): Promise<unknown> =>
+  host.run(["blockdev", "--rereadpt", path]).catch(() => undefined);

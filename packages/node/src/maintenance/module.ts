@@ -2,7 +2,7 @@
 import type { LeaderDutiesOptions } from "../cluster/controllers/leader-duties.ts";
 import { defineModule, type MemberBase } from "../cluster/module-contract.ts";
 import { watchSteadiness } from "../cluster/runner/outage.ts";
-import { instanceController, type CloudPort, type InstanceControllerParts } from "./provisioning/controller.ts";
+import { cloudInstanceController, type CloudPort, type CloudInstanceControllerParts } from "./provisioning/controller.ts";
 
 export const maintenanceModule = defineModule({
   start: ({ daemon: { configuration, settings, dialAt, tls } }: MemberBase) => {
@@ -17,7 +17,7 @@ export const maintenanceModule = defineModule({
     };
     return { gives: { cloud } };
   },
-  controllers: (p: InstanceControllerParts & Pick<LeaderDutiesOptions, "member" | "now">) => [
-    instanceController({ ...p, steadyMs: watchSteadiness(p.member.store, p.now) }),
+  controllers: (p: CloudInstanceControllerParts & Pick<LeaderDutiesOptions, "member" | "now">) => [
+    cloudInstanceController({ ...p, steadyMs: watchSteadiness(p.member.store, p.now) }),
   ],
 });

@@ -2,7 +2,7 @@
 import { AgentService } from "../cluster/agent-sessions/service.ts";
 import { defineModule, type Daemon } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
-import { PeerSight } from "./alerts/peer-sight.ts";
+import { PeerObserver } from "./alerts/peer-observer.ts";
 import { alertControllers } from "./alerts/service.ts";
 import { verdictHandlers } from "./alerts/verdict-handlers.ts";
 import { memberMetrics, type MetricSources } from "./metrics/member-metrics.ts";
@@ -21,7 +21,7 @@ interface Needs extends ClusterServices {
 export const monitoringModule = defineModule({
   start: (s: Needs) => {
     const { daemon: d, gateway, agents, secrets, log } = s;
-    const sight = new PeerSight(s.node, s.store);
+    const sight = new PeerObserver(s.node, s.store);
     s.onRound((statuses) => sight.heard([s.ownStatus(), ...statuses]));
     const watching = startWatching(d, s.member, gateway, agents.hub, sight);
     const metrics = new MetricsService({ ...d.configuration, secrets, log, read: () => memberMetrics(d) });

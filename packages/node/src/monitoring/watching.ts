@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { allRoutes } from "@aether/core/internal/api/routes";
 import { registry } from "@aether/core/internal/registry";
-import type { PeerSight } from "./alerts/peer-sight.ts";
+import type { PeerObserver } from "./alerts/peer-observer.ts";
 import { pageFiles } from "./dashboard-page/files.ts";
 import { dashboardHandlers } from "./dashboard/handlers.ts";
 import { DashboardService } from "./dashboard/service.ts";
@@ -35,7 +35,7 @@ export function startWatching(
   { member, store }: RunningMember,
   gateway: Gateway,
   hub: Hub,
-  sight: PeerSight,
+  sight: PeerObserver,
 ): Watching {
   const { cluster, node, dataDir, listen, advertise } = d.configuration;
   const shared = { store, registry, log: d.log, clock: d.clock.now };

@@ -1,7 +1,7 @@
 /** An agent in this process, over real sockets, that stores nothing. For tests and benches. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { parseToken } from "@aether/core/internal/cluster/agent-protocol/token";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { Agent } from "../agent/agent.ts";
@@ -31,7 +31,7 @@ const nothing = (): undefined => undefined;
 /** All ports but the dialler. */
 export const idlePorts = (): Omit<AgentPorts, "dial"> => ({
   version: "0.0.0",
-  level: agentLevel,
+  level: agentFeatureLevel,
   boot: randomUUID(),
   clock: systemClock,
   random: Math.random,

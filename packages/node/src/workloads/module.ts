@@ -4,7 +4,7 @@ import type { EventStore } from "@aether/store/internal/types";
 import { clientTls } from "../base/pki/tls.ts";
 import { AgentService } from "../cluster/agent-sessions/service.ts";
 import type { ChangingBackups } from "../cluster/backup/changing-service.ts";
-import { remoteOf } from "../cluster/backup/service.ts";
+import { buildRemote } from "../cluster/backup/service.ts";
 import type { Gateway } from "../cluster/gateway/gateway.ts";
 import { defineModule, type Daemon } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
@@ -34,7 +34,7 @@ interface Needs extends ClusterServices {
 export const workloadsModule = defineModule({
   start: (s: Needs) => {
     const { daemon: d, store, gateway, cluster, secrets } = s;
-    const artifacts = artifactsOf(d, store, gateway, s.backups);
+    const artifacts = createArtifactService(d, store, gateway, s.backups);
     const access = new StreamService({
       node: s.node,
       member: s.member.member,
@@ -83,7 +83,7 @@ export const workloadsModule = defineModule({
   },
 });
 
-export function artifactsOf(d: Daemon, store: EventStore, gateway: Gateway, backups: ChangingBackups): ArtifactService {
+export function createArtifactService(d: Daemon, store: EventStore, gateway: Gateway, backups: ChangingBackups): ArtifactService {
   const { cluster, node, dataDir } = d.configuration;
   return new ArtifactService({
     node: node.name,
@@ -97,7 +97,7 @@ export function artifactsOf(d: Daemon, store: EventStore, gateway: Gateway, back
     addressOf: (id) => d.dialAddressOf(store, id),
     backups: () => {
       const { settings, home } = backups.current;
-      return { dir: home.dir, remote: settings.remote === null ? null : remoteOf({ settings, token: d.settings.token }) };
+      return { dir: home.dir, remote: settings.remote === null ? null : buildRemote({ settings, token: d.settings.token }) };
     },
   });
 }

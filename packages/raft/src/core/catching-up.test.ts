@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { Lone, unlimited } from "../testing/cases/lone.ts";
 import type { Envelope, Limits } from "../types.ts";
-import { collect, hasNews } from "./ready.ts";
+import { collect, hasReady } from "./ready.ts";
 
 const nothing = { index: 0, term: 0 };
 const payload = new Uint8Array(10);
@@ -65,7 +65,7 @@ describe("a follower that lacks much", () => {
     const lone = leading(30, limits);
     lone.receive(3, { t: "appResp", index: 1, reject: null });
     const rounds: number[] = [];
-    while (hasNews(lone.r)) rounds.push(...appendsTo3(collect(lone.r).send).map((_, at) => at));
+    while (hasReady(lone.r)) rounds.push(...appendsTo3(collect(lone.r).send).map((_, at) => at));
     expect(rounds).toEqual([0, 1, 0, 1, 0, 1, 0, 1]);
   });
 
@@ -75,6 +75,6 @@ describe("a follower that lacks much", () => {
     expect(appendsTo3(collect(lone.r).send)).toEqual([2, 2]);
     lone.receive(2, { t: "hb", commit: 0, readPos: 0 }, 2);
     expect(appendsTo3(lone.settle())).toEqual([]);
-    expect(hasNews(lone.r)).toBe(false);
+    expect(hasReady(lone.r)).toBe(false);
   });
 });

@@ -22,43 +22,43 @@ export function memberIds(m: Membership): NodeId[] {
 /** At most one voter differs afterwards: old and new majorities then overlap, so no joint step is needed. */
 export function changeSimply(m: Membership, changes: readonly Change[]): Changed {
   if (isJoint(m)) return { reason: "a simple change while a joint one is under way" };
-  const draft = draftOf(m);
-  edit(draft, changes);
-  if (draft.voters.size === 0) return { reason: "no voter would be left" };
-  if (votersThatDiffer(m.voters, draft.voters) > 1) return { reason: "more than one voter changes without a joint step" };
-  return finish(draft);
+  const next = toMutable(m);
+  edit(next, changes);
+  if (next.voters.size === 0) return { reason: "no voter would be left" };
+  if (votersThatDiffer(m.voters, next.voters) > 1) return { reason: "more than one voter changes without a joint step" };
+  return finish(next);
 }
 
 /** The first voters of a cluster, put into an empty membership by entry 1 of its log; there is no older majority to overlap with. */
 export function changeFromNothing(m: Membership, changes: readonly Change[]): Changed {
   if (memberIds(m).length > 0) return { reason: "the membership is not empty" };
-  const draft = draftOf(m);
-  edit(draft, changes);
-  if (draft.voters.size === 0) return { reason: "no voter would be left" };
-  return finish(draft);
+  const next = toMutable(m);
+  edit(next, changes);
+  if (next.voters.size === 0) return { reason: "no voter would be left" };
+  return finish(next);
 }
 
 /** Both the old majority (`outgoing`) and the new one decide until {@link leaveJoint}. */
 export function enterJoint(m: Membership, autoLeave: boolean, changes: readonly Change[]): Changed {
   if (isJoint(m)) return { reason: "a joint change is under way already" };
   if (m.voters.length === 0) return { reason: "a membership without voters cannot become joint" };
-  const draft = draftOf(m);
-  draft.outgoing = new Set(m.voters);
-  edit(draft, changes);
-  if (draft.voters.size === 0) return { reason: "no voter would be left" };
-  draft.autoLeave = autoLeave;
-  return finish(draft);
+  const next = toMutable(m);
+  next.outgoing = new Set(m.voters);
+  edit(next, changes);
+  if (next.voters.size === 0) return { reason: "no voter would be left" };
+  next.autoLeave = autoLeave;
+  return finish(next);
 }
 
 /** The new majority alone decides from here; outgoing voters that were to become learners do so now. */
 export function leaveJoint(m: Membership): Changed {
   if (!isJoint(m)) return { reason: "no joint change is under way" };
-  const draft = draftOf(m);
-  for (const id of draft.learnersNext) draft.learners.add(id);
-  draft.learnersNext.clear();
-  draft.outgoing.clear();
-  draft.autoLeave = false;
-  return finish(draft);
+  const next = toMutable(m);
+  for (const id of next.learnersNext) next.learners.add(id);
+  next.learnersNext.clear();
+  next.outgoing.clear();
+  next.autoLeave = false;
+  return finish(next);
 }
 
 /** Rule A11 for one membership: null when it holds, else what is wrong. */
@@ -82,7 +82,7 @@ export function sameMembership(a: Membership, b: Membership): boolean {
   );
 }
 
-interface Draft {
+interface MutableMembership {
   readonly voters: Set<NodeId>;
   outgoing: Set<NodeId>;
   readonly learners: Set<NodeId>;
@@ -90,7 +90,7 @@ interface Draft {
   autoLeave: boolean;
 }
 
-function draftOf(m: Membership): Draft {
+function toMutable(m: Membership): MutableMembership {
   return {
     voters: new Set(m.voters),
     outgoing: new Set(m.outgoing),
@@ -101,32 +101,32 @@ function draftOf(m: Membership): Draft {
 }
 
 /** Id 0 is "none" and changes nothing. */
-function edit(draft: Draft, changes: readonly Change[]): void {
+function edit(next: MutableMembership, changes: readonly Change[]): void {
   for (const { op, id } of changes) {
     if (id === 0) continue;
     if (op === "addVoter") {
-      draft.learners.delete(id);
-      draft.learnersNext.delete(id);
-      draft.voters.add(id);
+      next.learners.delete(id);
+      next.learnersNext.delete(id);
+      next.voters.add(id);
     } else if (op === "remove") {
-      draft.voters.delete(id);
-      draft.learners.delete(id);
-      draft.learnersNext.delete(id);
-    } else if (!draft.learners.has(id)) {
-      draft.voters.delete(id);
+      next.voters.delete(id);
+      next.learners.delete(id);
+      next.learnersNext.delete(id);
+    } else if (!next.learners.has(id)) {
+      next.voters.delete(id);
       // A voter of the outgoing majority stays one until the joint change is left, so it cannot be a learner yet.
-      (draft.outgoing.has(id) ? draft.learnersNext : draft.learners).add(id);
+      (next.outgoing.has(id) ? next.learnersNext : next.learners).add(id);
     }
   }
 }
 
-function finish(draft: Draft): Changed {
+function finish(next: MutableMembership): Changed {
   const m: Membership = {
-    voters: sorted(draft.voters),
-    outgoing: sorted(draft.outgoing),
-    learners: sorted(draft.learners),
-    learnersNext: sorted(draft.learnersNext),
-    autoLeave: draft.autoLeave,
+    voters: sorted(next.voters),
+    outgoing: sorted(next.outgoing),
+    learners: sorted(next.learners),
+    learnersNext: sorted(next.learnersNext),
+    autoLeave: next.autoLeave,
   };
   const defect = membershipDefect(m);
   return defect === null ? m : { reason: defect };

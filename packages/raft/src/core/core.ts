@@ -1,7 +1,7 @@
 import type { Boot, CoreOptions, CoreStatus, Input, LogView, NodeId, Outcome, Progress, RaftCore, Ready } from "../types.ts";
-import { digestOf } from "./digest.ts";
+import { digestState } from "./digest.ts";
 import { checkStep, type Marks, marksOf, WholeChecks } from "./invariants.ts";
-import { collect, hasNews } from "./ready.ts";
+import { collect, hasReady } from "./ready.ts";
 import { becomeFollower } from "./roles.ts";
 import { RaftState } from "./state.ts";
 import { step } from "./step.ts";
@@ -36,7 +36,7 @@ class Core implements RaftCore {
   }
 
   pending(): boolean {
-    return hasNews(this.r);
+    return hasReady(this.r);
   }
 
   take(): Ready {
@@ -61,6 +61,6 @@ class Core implements RaftCore {
   }
 
   digest(): string {
-    return digestOf(this.r);
+    return digestState(this.r);
   }
 }

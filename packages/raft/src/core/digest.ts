@@ -1,7 +1,7 @@
 import type { RaftState } from "./state.ts";
 
 /** The whole state as one line of text: equal states give equal lines, whatever way led to them. */
-export function digestOf(r: RaftState): string {
+export function digestState(r: RaftState): string {
   const { log } = r;
   const { unstable } = log;
   const m = r.membership();

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Lone } from "../testing/cases/lone.ts";
 import { encodeConfigChange } from "./config-change.ts";
 import { type AppendBatch, type Entry, type Index, Kind, type Term } from "../types.ts";
-import { collect, hasNews } from "./ready.ts";
+import { collect, hasReady } from "./ready.ts";
 
 const entry = (index: Index, term: Term): Entry => ({ index, term, kind: Kind.normal, data: Uint8Array.of(term) });
 
@@ -128,7 +128,7 @@ describe("what is durable", () => {
     const ready = collect(lone.r);
     expect(ready.apply.map((e) => e.index)).toEqual([1]);
     expect(ready.append).toMatchObject({ hard: { commit: 3 }, slice: null, sync: true });
-    expect(hasNews(lone.r)).toBe(false);
+    expect(hasReady(lone.r)).toBe(false);
     stored(lone, ready.append!);
     expect(collect(lone.r).apply.map((e) => e.index)).toEqual([2, 3]);
   });

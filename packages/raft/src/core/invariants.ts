@@ -54,7 +54,7 @@ export function checkStep(r: RaftState, marks: Marks): void {
 }
 
 /** Steps at most between two looks at a log that seems untouched. */
-const stepsBetweenLooks = 256;
+const stepsBetweenChecks = 256;
 
 /**
  * The costly rules, for tests and the simulator: they read the whole log's terms. Two logs with the same last entry are the
@@ -79,7 +79,7 @@ export class WholeChecks {
     const moved = first !== this.first || last !== this.last || lastTerm !== this.lastTerm || stored !== this.stored;
     if (moved || this.untilLook <= 0) {
       checkTerms(r);
-      this.untilLook = stepsBetweenLooks;
+      this.untilLook = stepsBetweenChecks;
     } else if (lastTerm > r.term) throw new Broken(`A1 the log's last term ${lastTerm} is not above the term ${r.term}`);
     if (r.tracker.peers !== this.peers || r.membership() !== this.membership) checkPeers(r);
     this.first = first;

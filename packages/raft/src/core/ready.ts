@@ -5,7 +5,7 @@ import { logSlice } from "./slice.ts";
 import { emptyOutbox, type RaftState } from "./state.ts";
 
 /** Whether {@link collect} would have anything to tell. */
-export function hasNews(r: RaftState): boolean {
+export function hasReady(r: RaftState): boolean {
   const { out } = r;
   return (
     out.send.length > 0 ||

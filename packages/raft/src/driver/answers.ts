@@ -5,7 +5,7 @@ import type { AppendBatch, Envelope } from "../types.ts";
  * What may leave now that `batches` are durable, in their order. Of several acks to one leader in a row only the highest is
  * kept: it vouches for all below it, and a follower that wrote ten messages with one sync answers them with one.
  */
-export function answersOf(batches: readonly AppendBatch[]): Envelope[] {
+export function collectAnswers(batches: readonly AppendBatch[]): Envelope[] {
   const answers: Envelope[] = [];
   for (const { thenSend, last } of batches) {
     for (const envelope of thenSend) {

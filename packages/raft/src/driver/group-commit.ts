@@ -140,14 +140,14 @@ export class GroupCommit {
     await this.#log.append(group);
     this.#writingSince = null;
     for (const batch of group) if (batch.hard !== null) this.#hard = batch.hard;
-    this.#judge(this.#clock.now() - began);
+    this.#recordWriteTime(this.#clock.now() - began);
     const last = this.#log.view.last();
     const promised = group.at(-1)?.last;
     invariant(promised?.index === last.index && promised.term === last.term, "A8 the log ends where the newest batch says");
     this.#durableLast = last;
   }
 
-  #judge(tookMs: number): void {
+  #recordWriteTime(tookMs: number): void {
     if (tookMs > this.#stallMs) {
       this.#cleanWrites = 0;
       return;

@@ -24,7 +24,7 @@ import {
   type Role,
   type SnapMeta,
 } from "../types.ts";
-import { answersOf } from "./answers.ts";
+import { collectAnswers } from "./answers.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import type { Driver, DriverParts } from "./driver.ts";
 import { GroupCommit } from "./group-commit.ts";
@@ -310,17 +310,17 @@ export class MemberLoop implements Driver {
     this.stats.groups = this.#writer.groups;
     const at = batches.findIndex(({ snap }) => snap !== null);
     const meta = batches[at]?.snap ?? null;
-    this.#release(meta === null ? batches : batches.slice(0, at));
+    this.#sendAnswers(meta === null ? batches : batches.slice(0, at));
     if (meta === null || this.#stopped !== null) return undefined;
     return this.#restore(meta).then(() => {
-      this.#release(batches.slice(at, at + 1));
+      this.#sendAnswers(batches.slice(at, at + 1));
       return this.#durable(batches.slice(at + 1));
     });
   }
 
-  #release(batches: readonly AppendBatch[]): void {
+  #sendAnswers(batches: readonly AppendBatch[]): void {
     if (this.#stopped !== null || batches.length === 0) return;
-    this.#send(answersOf(batches));
+    this.#send(collectAnswers(batches));
     for (const { token, term, last, snap } of batches)
       this.#core.step({ k: "stored", token, term, last, snap: snap?.id.index ?? 0 });
     // A follower has mostly said all there is to say.

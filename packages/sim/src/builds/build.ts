@@ -25,6 +25,7 @@ const renamed: Readonly<Record<string, keyof typeof modules>> = {
   composeNotes: "composeStatus",
   decodePeerNotes: "decodePeerStatus",
   floorsNow: "watermarksNow",
+  judgeHello: "validateHello",
   openFloorsOn: "openWatermarksOn",
 };
 

@@ -16,7 +16,7 @@ export { awaitRejoinCheck } from "@aether/node/internal/cluster/member/rejoin-ch
 export { makeGateway } from "@aether/node/internal/cluster/gateway/gateway";
 export { ByteReader, ByteWriter } from "@aether/node/internal/cluster/transport/byte-cursor";
 export { clusterMark, decodeFrame, encodeFrames } from "@aether/node/internal/cluster/transport/frames";
-export { encodeHello, Incarnations, judgeHello, parseHello } from "@aether/node/internal/cluster/transport/handshake";
+export { encodeHello, Incarnations, validateHello, parseHello } from "@aether/node/internal/cluster/transport/handshake";
 export { messageBytes, readMessage, writeMessage } from "@aether/node/internal/cluster/transport/message-codec";
 export { defaultDriverOptions, defaultLimits } from "@aether/raft/internal/driver/default-options";
 export { startDriver } from "@aether/raft/internal/driver/driver";

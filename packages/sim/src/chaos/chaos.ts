@@ -6,11 +6,11 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { commitOf } from "../soak/record.ts";
+import { readCommit } from "../soak/record.ts";
 import type { Daemons } from "./chaos-cluster.ts";
 import type { Disaster } from "./disaster.ts";
 import { allDisasters } from "./disasters/all.ts";
-import { summaryOf, writeRecord } from "./record.ts";
+import { formatRound, writeRecord } from "./record.ts";
 import { runRound, type RoundReport } from "./round.ts";
 import { plainKinds, rateRange } from "./schedule.ts";
 import { runWorkloadChaos } from "./workloads/run.ts";
@@ -133,7 +133,7 @@ async function runRounds(o: Options): Promise<readonly RoundReport[]> {
     });
     cluster = null;
     reports.push(report);
-    process.stdout.write(`${summaryOf(report)}\n`);
+    process.stdout.write(`${formatRound(report)}\n`);
   }
   return reports;
 }
@@ -142,7 +142,7 @@ async function main(options: Options): Promise<number> {
   const root = join(import.meta.dirname, "../../../..");
   execFileSync(process.execPath, [".ci/build.ts"], { cwd: root, stdio: "ignore", timeout: buildMs });
   // The checkout may have moved on when the rounds are over; what they run is built now.
-  const commit = commitOf(root);
+  const commit = readCommit(root);
   const command = `npm run chaos -- ${process.argv.slice(2).join(" ")}`;
   if (options.workloads) return runWorkloadChaos(options, command, commit);
   const reports = await runRounds(options);

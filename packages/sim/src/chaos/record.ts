@@ -7,7 +7,7 @@ import type { RoundReport } from "./round.ts";
 
 const recordFile = join(import.meta.dirname, "../../results/chaos.json");
 
-export function summaryOf(r: RoundReport): string {
+export function formatRound(r: RoundReport): string {
   const { seed, members, verdict, warmPerS, counts, tookMs } = r;
   const faults = Object.entries(counts).filter(([name]) => name.startsWith("faults.") && name !== "faults.missed");
   const happened = faults.map(([name, count]) => `${name.slice("faults.".length)} ${count}`).join(", ");
@@ -31,7 +31,7 @@ interface Totals {
 }
 
 /** Sums of all rounds with this many members. */
-export function totalsOf(reports: readonly RoundReport[], members: number): Totals {
+export function sumRounds(reports: readonly RoundReport[], members: number): Totals {
   const own = reports.filter((report) => report.members === members);
   const counts: Record<string, number> = {};
   for (const report of own) {
@@ -50,7 +50,7 @@ export function totalsOf(reports: readonly RoundReport[], members: number): Tota
 }
 
 /** A row for everything counted, a column for each size of cluster. */
-export function tableOf(totals: readonly Totals[]): string {
+export function renderTable(totals: readonly Totals[]): string {
   const row = (what: string, of: (t: Totals) => number): readonly (string | number)[] => [what, ...totals.map(of)];
   const named = (prefix: string): readonly string[] => [
     ...new Set(totals.flatMap(({ counts }) => Object.keys(counts).filter((name) => name.startsWith(prefix)))),
@@ -80,7 +80,7 @@ export function tableOf(totals: readonly Totals[]): string {
 /** Writes the record and the page's table. `command` is what made it, `commit` what its daemons were built from. */
 export async function writeRecord(reports: readonly RoundReport[], command: string, commit: string): Promise<void> {
   const sizes = [...new Set(reports.map(({ members }) => members))].toSorted((a, b) => a - b);
-  const totals = sizes.map((members) => totalsOf(reports, members));
+  const totals = sizes.map((members) => sumRounds(reports, members));
   const machine = machineLine();
   const rounds = reports.map(({ seed, members, verdict, warmPerS, findings }) => ({
     seed,
@@ -95,5 +95,5 @@ export async function writeRecord(reports: readonly RoundReport[], command: stri
     `${JSON.stringify({ command, made: new Date().toISOString(), commit, machine, totals, rounds }, null, 2)}\n`,
   );
   const seeds = `Seeds ${reports[0]?.seed} to ${reports.at(-1)?.seed}, commit ${commit}, ${machine}.`;
-  await writeBlock("chaos", command, `${seeds}\n\n${tableOf(totals)}`);
+  await writeBlock("chaos", command, `${seeds}\n\n${renderTable(totals)}`);
 }

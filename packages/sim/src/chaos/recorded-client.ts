@@ -121,7 +121,7 @@ export class RecordedClient {
   async #read(asked: Asked): Promise<void> {
     const { read, stream } = this.#parts;
     this.counts.tries += 1;
-    const state = read === undefined ? stateOf(await this.#get(asked.key)) : await read(asked.key, stream);
+    const state = read === undefined ? toKeyState(await this.#get(asked.key)) : await read(asked.key, stream);
     if (state === null) {
       // A read that saw nothing says nothing.
       this.counts.failedReads += 1;
@@ -185,7 +185,7 @@ export class RecordedClient {
   }
 }
 
-function stateOf(read: StreamRead): KeyState | null {
+function toKeyState(read: StreamRead): KeyState | null {
   if (!read.ok) return null;
   const { stored } = read;
   if (stored === null) return absent;

@@ -15,7 +15,7 @@ import type { Disaster } from "./disaster.ts";
 import type { Evidence } from "./evidence.ts";
 import { Faults } from "./faults.ts";
 import { FeedWatcher } from "./feed-watcher.ts";
-import { judge, type Finding } from "./judge.ts";
+import { findViolations, type Finding } from "./violations.ts";
 import { readLogs } from "./log-reading.ts";
 import { RecordedClient } from "./recorded-client.ts";
 import { drawSchedule, type Happening } from "./schedule.ts";
@@ -104,7 +104,7 @@ class Round {
   }
 
   async run(): Promise<Outcome> {
-    const say = this.#o.say ?? (() => undefined);
+    const print = this.#o.say ?? (() => undefined);
     try {
       await this.#cluster.form();
     } catch (error) {
@@ -116,10 +116,10 @@ class Round {
     const warmPerS = await this.#warmUp();
     if (warmPerS < this.#o.floorPerS) return { verdict: "inconclusive", findings: [], warmPerS, evidence: null };
     this.#cluster.tell("round", `faults begin, ${warmPerS.toFixed(0)} operations/s`);
-    say(`${this.#o.members} members, seed ${this.#o.seed}: ${warmPerS.toFixed(0)} operations/s, faults begin`);
+    print(`${this.#o.members} members, seed ${this.#o.seed}: ${warmPerS.toFixed(0)} operations/s, faults begin`);
     await this.#faults.run(this.#o.forMs);
     this.#cluster.tell("round", "faults are over");
-    say("faults are over, everybody comes back");
+    print("faults are over, everybody comes back");
     try {
       await this.#recover();
     } catch (error) {
@@ -127,8 +127,8 @@ class Round {
       return { verdict: "broken", findings: [finding, ...this.#incidents().map(asFinding)], warmPerS, evidence: null };
     }
     const evidence = await this.#gather();
-    say(`judging ${evidence.operations.length} operations, ${evidence.log.length} entries`);
-    const findings = judge(evidence);
+    print(`judging ${evidence.operations.length} operations, ${evidence.log.length} entries`);
+    const findings = findViolations(evidence);
     return { verdict: findings.length === 0 ? "sound" : "broken", findings, warmPerS, evidence };
   }
 

@@ -1,7 +1,7 @@
 import { decodeConfigChange } from "@aether/raft/internal/core/config-change";
 import type { Entry, Membership, NodeId } from "@aether/raft/internal/types";
 
-type Standing = "voter" | "learner" | "stranger";
+type MemberRole = "voter" | "learner" | "stranger";
 const meaning = { addVoter: "voter", addLearner: "learner", remove: "stranger" } as const;
 
 /**
@@ -11,15 +11,15 @@ const meaning = { addVoter: "voter", addLearner: "learner", remove: "stranger" }
 export function wrongChange(before: Membership, entry: Entry, after: Membership): string | null {
   const { changes, leave } = decodeConfigChange(entry.data);
   const asked = new Map(changes.filter(({ id }) => id !== 0).map(({ op, id }) => [id, op]));
-  const wanted = (id: NodeId): Standing => {
+  const wanted = (id: NodeId): MemberRole => {
     const op = asked.get(id);
     if (op !== undefined) return meaning[op];
-    return leave && before.learnersNext.includes(id) ? "learner" : standing(before, id);
+    return leave && before.learnersNext.includes(id) ? "learner" : memberRole(before, id);
   };
   const ids = new Set([...asked.keys(), ...before.voters, ...before.learners, ...after.voters, ...after.learners]);
   const isVoid = before.outgoing.length > 0 ? !leave : leave || ![...ids].some((id) => wanted(id) === "voter");
   for (const id of ids) {
-    const [was, is, op] = [standing(before, id), standing(after, id), asked.get(id) ?? "nothing"];
+    const [was, is, op] = [memberRole(before, id), memberRole(after, id), asked.get(id) ?? "nothing"];
     // A voter that is to learn stays one of the outgoing half until the joint membership is left.
     const becomes = !isVoid && op === "addLearner" && after.learnersNext.includes(id) ? "learner" : is;
     if (becomes !== (isVoid ? was : wanted(id)))
@@ -29,7 +29,7 @@ export function wrongChange(before: Membership, entry: Entry, after: Membership)
 }
 
 /** Of the half that comes in, where there are two. */
-function standing({ voters, learners }: Membership, id: NodeId): Standing {
+function memberRole({ voters, learners }: Membership, id: NodeId): MemberRole {
   if (voters.includes(id)) return "voter";
   return learners.includes(id) ? "learner" : "stranger";
 }

@@ -2,7 +2,7 @@
  * The one true history of a run, gathered from all members as it happens. What contradicts it is a violation, thrown at
  * the step that did it. Nobody in the cluster sees any of this.
  */
-import { hashOf } from "../world/stream.ts";
+import { hashText } from "../world/stream.ts";
 import { wrongChange } from "./changes.ts";
 import { Restores } from "./restores.ts";
 import { hold } from "./violation.ts";
@@ -312,7 +312,7 @@ function majoritiesMeet(a: readonly NodeId[], b: readonly NodeId[]): boolean {
 }
 
 function contentOf({ kind, data }: Entry): number {
-  let sum = hashOf(String(kind));
+  let sum = hashText(String(kind));
   for (const byte of data) sum = Math.imul(sum ^ byte, 0x01000193);
   return sum >>> 0;
 }

@@ -25,7 +25,7 @@ export type KeyResult =
 
 /** The state after the call, or null when it cannot have been answered so in this state. */
 export function stepKey(state: KeyState, call: KeyCall, result: KeyResult): KeyState | null {
-  const after = effectOf(state, call);
+  const after = applyCall(state, call);
   // Without an effect it need not be placed at all.
   if (result.told === "unknown") return after;
   switch (call.op) {
@@ -43,7 +43,7 @@ export function stepKey(state: KeyState, call: KeyCall, result: KeyResult): KeyS
 }
 
 /** Null when the call is refused in this state. */
-function effectOf(state: KeyState, call: KeyCall): KeyState | null {
+function applyCall(state: KeyState, call: KeyCall): KeyState | null {
   switch (call.op) {
     case "read":
       return state;

@@ -13,7 +13,7 @@ export interface Operation {
   readonly answeredAt: number;
 }
 
-export type Judgement =
+export type LinearizabilityResult =
   | { readonly v: "linearizable" }
   /** `upTo` operations could be placed at most; `stuck` are the ones that then could not follow. */
   | { readonly v: "violated"; readonly key: string; readonly placed: number; readonly stuck: readonly Operation[] }
@@ -24,7 +24,7 @@ export type Judgement =
 export const triedMax = 2_000_000;
 
 /** Keys do not touch each other, so each is judged alone. The first that is not linearizable is told. */
-export function checkLinearizable(history: readonly Operation[], limit = triedMax): Judgement {
+export function checkLinearizable(history: readonly Operation[], limit = triedMax): LinearizabilityResult {
   const byKey = Map.groupBy(history, ({ key }) => key);
   for (const [key, operations] of byKey) {
     const inOrder = operations.toSorted((one, other) => one.calledAt - other.calledAt);
@@ -73,7 +73,7 @@ class Search {
     this.#head = chain(operations);
   }
 
-  run(): Judgement {
+  run(): LinearizabilityResult {
     let state = absent;
     let tried = 0;
     let at = this.#head.next;

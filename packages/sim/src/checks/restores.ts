@@ -163,7 +163,7 @@ export class Restores {
 }
 
 /** All rows of a world as text, in one order. */
-export function rowsOf(world: World): string {
+export function formatWorld(world: World): string {
   const rows = registry.nouns.flatMap(({ name }) =>
     [...world.all(byName(name))].map((stored) =>
       JSON.stringify([name, stored.id, stored.version, stored.index, stored.at, stored.row]),

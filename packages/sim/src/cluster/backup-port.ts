@@ -46,7 +46,7 @@ export function backupPort(parts: StartParts, { store, gateway }: Running, log: 
     thingsIn: () => Promise.resolve(0),
     peers: () =>
       joinedMembers(store.world).flatMap(({ name, member }) =>
-        name === node.name ? [] : [{ node: name, member, source: sourceOf(parts, name) }],
+        name === node.name ? [] : [{ node: name, member, source: createMirrorSource(parts, name) }],
       ),
     onRecorded: () => undefined,
     stopTidying: () => Promise.resolve(),
@@ -64,7 +64,7 @@ export function backupPort(parts: StartParts, { store, gateway }: Running, log: 
   return { current: { passes: { write: (wakeIn) => controller.look(wakeIn), push: (wakeIn) => pusher.look(wakeIn) } } };
 }
 
-function sourceOf({ cluster, node, process }: StartParts, name: string): MirrorSource {
+function createMirrorSource({ cluster, node, process }: StartParts, name: string): MirrorSource {
   const { world, network } = cluster;
   const chance = cluster.stream("mirrors");
   const ask = <T>(serve: (served: ServedBackups) => Promise<T>): Promise<T> =>

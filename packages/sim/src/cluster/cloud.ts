@@ -6,7 +6,7 @@ import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } fr
 import { AdoptInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { secretHash } from "@aether/node/internal/agent/link/keys";
-import { CloudSwitch, type CloudSwitchParts } from "@aether/node/internal/fencing/fence/cloud-switch";
+import { CloudFenceDevice, type CloudFenceDeviceParts } from "@aether/node/internal/fencing/fence/cloud-device";
 import { makeCall, placesBeside } from "@aether/node/internal/maintenance/provisioning/calls";
 import type { CloudPort } from "@aether/node/internal/maintenance/provisioning/controller";
 import { callback, fail, succeed, type Effect } from "effect/Effect";
@@ -96,11 +96,11 @@ export class SimCloud {
 
   switchOf(
     process: Process,
-    member: Pick<CloudSwitchParts, "world" | "own" | "now">,
+    member: Pick<CloudFenceDeviceParts, "world" | "own" | "now">,
     node: string,
     signal: AbortSignal,
-  ): CloudSwitch {
-    return new CloudSwitch({ ...this.#callParts(process), ...member, pace, close: () => Promise.resolve() }, node, signal);
+  ): CloudFenceDevice {
+    return new CloudFenceDevice({ ...this.#callParts(process), ...member, pace, close: () => Promise.resolve() }, node, signal);
   }
 
   #callParts(process: Process): Omit<Parameters<typeof makeCall>[0], "hasOtherPlace"> {

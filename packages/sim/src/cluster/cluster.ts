@@ -2,7 +2,7 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { asError } from "@aether/core/internal/kernel/text/error-text";
-import type { OpenSwitch } from "@aether/node/internal/fencing/devices/power-switch";
+import type { OpenFenceDevice } from "@aether/node/internal/fencing/devices/fence-device";
 import type { NodeController } from "@aether/node/internal/cluster/runner/controller";
 import type { Liveness } from "@aether/node/internal/cluster/agent-sessions/liveness";
 import type { Question, Reply } from "@aether/node/internal/cluster/agent-sessions/questions";
@@ -30,7 +30,7 @@ import { makeStream, type Stream } from "../world/stream.ts";
 import { type Process, World } from "../world/world.ts";
 import { diskEnds } from "../world/names.ts";
 import { SimCloud } from "./cloud.ts";
-import { rulesOf, rulesWithJobs, withIndexedSettings } from "./rules.ts";
+import { buildRegistry, rulesWithJobs, withIndexedSettings } from "./rules.ts";
 import { type Image, type Running, SimNode } from "./node.ts";
 import type { StartParts } from "./start.ts";
 
@@ -71,7 +71,7 @@ export class Cluster {
   /** In runs with alerts. */
   alertsOf: (parts: StartParts, running: Running) => readonly NodeController[] = () => [];
   /** In runs with workloads. */
-  switchesOf: ((process: Process) => OpenSwitch) | undefined;
+  switchesOf: ((process: Process) => OpenFenceDevice) | undefined;
   /** Sees every member that begins to lead. */
   onLeads: (node: SimNode) => void = () => undefined;
   /** Sees every piece of a snapshot that a node has received and written, and when all of it counts. */
@@ -112,7 +112,7 @@ export class Cluster {
       if (node?.running) this.#liveness.arrives(node, node.running, envelope);
     };
     this.deviceFaults = this.calmDevice;
-    const rules = rulesOf(plan.defect === "diceInRules" ? this.stream("dice") : null, nouns);
+    const rules = buildRegistry(plan.defect === "diceInRules" ? this.stream("dice") : null, nouns);
     this.rules = plan.seed % 2 === 1 ? withIndexedSettings(rules) : rules;
   }
 

@@ -1,6 +1,6 @@
 /** What the controllers must have achieved once the faults have ended. The time allowed is less than that between two sweeps. */
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { quorumWithout } from "@aether/core/internal/cluster/member/quorum";
 import { allMembers, members } from "@aether/core/internal/cluster/member/state";
 import { SetSetting } from "@aether/core/internal/cluster/setting/commands";
@@ -29,7 +29,7 @@ async function checkInstances(cluster: Cluster, must: Must): Promise<void> {
   const { world } = cluster.history.restores;
   await must("the machines are those of the nodes", () => {
     const rows = allMembers(world);
-    const isServed = (name: string) => cloud.runsDaemon(name) && world.get(instances, name)?.row.state === "enrolled";
+    const isServed = (name: string) => cloud.runsDaemon(name) && world.get(cloudInstances, name)?.row.state === "enrolled";
     return rows.length === cloud.living.length && rows.every(({ name, left }) => !left && isServed(name));
   });
   const chance = cluster.stream("lost machine");

@@ -3,9 +3,9 @@
  * and sockets. That leaves out the controllers of artifacts, secrets, volume replicas, service addresses, feeds, certificates, scaling,
  * OTLP and chassis. Those of alerts and endpoints are added with simulated ports, in the runs that need them.
  */
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { ControllerPorts } from "@aether/node/internal/controllers";
-import type { OpenSwitch } from "@aether/node/internal/fencing/devices/power-switch";
+import type { OpenFenceDevice } from "@aether/node/internal/fencing/devices/fence-device";
 import type { LeaderDutiesOptions } from "@aether/node/internal/cluster/controllers/leader-duties";
 import { makeRefusalLedger, type RefusalLedger } from "@aether/node/internal/cluster/gateway/refusals";
 import { endpointController, type EndpointPorts } from "@aether/node/internal/delivery/dns/endpoint-controller";
@@ -46,14 +46,15 @@ export function startControllers(parts: StartParts, running: Running): void {
   if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
   cluster.onRuns(parts, running, liveness);
-  const otherSwitch: OpenSwitch = cluster.switchesOf?.(parts.process) ?? (() => Promise.reject(new Error("no switch answers")));
+  const otherSwitch: OpenFenceDevice =
+    cluster.switchesOf?.(parts.process) ?? (() => Promise.reject(new Error("no switch answers")));
   const askAgents: EndpointPorts["askAgents"] = (question) => cluster.askAgents(parts, question);
   const endpoints =
     cluster.plan.outages === undefined ? [] : [endpointController({ askAgents, timers: clock, log: options.log })];
   const added = [...cluster.alertsOf(parts, running), ...endpoints];
   const ports: ControllerPorts = {
     openSwitch: async (name, level, signal) =>
-      level.type === "provider" && store.world.get(instances, name) !== undefined
+      level.type === "provider" && store.world.get(cloudInstances, name) !== undefined
         ? cluster.cloud.switchOf(parts.process, { world: store.world, own: node.name, now: () => clock.wall() }, name, signal)
         : otherSwitch(name, level, signal),
     ...options,
@@ -103,8 +104,8 @@ const pollMs = 200;
 function pollDuties({ cluster, process }: StartParts, build: PollingBuild, options: LeaderDutiesOptions): void {
   const duties = build.makeLeaderDuties(options);
   let busy = false;
-  const look = (): void => {
-    cluster.world.after(pollMs, process, "look", look);
+  const poll = (): void => {
+    cluster.world.after(pollMs, process, "look", poll);
     duties.observeRole();
     if (busy) return;
     busy = true;
@@ -113,5 +114,5 @@ function pollDuties({ cluster, process }: StartParts, build: PollingBuild, optio
       .catch((error: unknown) => cluster.failed(error))
       .finally(() => (busy = false));
   };
-  look();
+  poll();
 }

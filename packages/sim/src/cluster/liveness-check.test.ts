@@ -7,7 +7,7 @@ import { type OpenCall, LivenessCheck } from "./liveness-check.ts";
 const three: Membership = { voters: [1, 2, 3], outgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const hb: Msg = { t: "hb", commit: 0, readPos: 0 };
 const manyLooks = 20;
-const lookMs = 25;
+const pollMs = 25;
 
 /** Member 1 in term 5, with a log to entry 9 of which it knows 4 to be committed; member 2 has confirmed 7. */
 function member(state: "leader" | "candidate" | "follower") {
@@ -29,7 +29,7 @@ function member(state: "leader" | "candidate" | "follower") {
   const liveness = new LivenessCheck();
   let now = 0;
   const looks = (count: number, calls: OpenCall[] = []): void => {
-    for (let i = 0; i < count; i++) liveness.look([node as unknown as SimNode], calls, (now += lookMs));
+    for (let i = 0; i < count; i++) liveness.look([node as unknown as SimNode], calls, (now += pollMs));
   };
   const hears = (from: number, term: number, m: Msg): void =>
     liveness.arrives(node as unknown as SimNode, running, { from, to: 1, term, m });

@@ -9,7 +9,7 @@ import type { Process } from "../world/world.ts";
 import { hold } from "../checks/violation.ts";
 
 /** Looks that find a member at work, with nothing under way on its disk, until what it owes has to be paid. */
-const looksMax = 8;
+const pollsMax = 8;
 /** A member that leads no more tells its callers within 2 s of its own clock, which may run 30 % slow. */
 const answerMs = 4_000;
 
@@ -149,7 +149,7 @@ export class LivenessCheck {
     for (const [name, due] of dues ?? []) {
       due.looks += 1;
       if (due.paid()) dues?.delete(name);
-      else hold(due.once || due.looks < looksMax, due.rule, due.why);
+      else hold(due.once || due.looks < pollsMax, due.rule, due.why);
     }
   }
 }

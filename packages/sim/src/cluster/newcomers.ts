@@ -1,7 +1,7 @@
 /** A node without a number asks to join, as a daemon without a data folder does, until it is given one. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Place } from "@aether/node/internal/cluster/member/join";
-import { peerAddressesOf } from "@aether/node/internal/cluster/member/join";
+import { pickPeerAddresses } from "@aether/node/internal/cluster/member/join";
 import type { PeerAddress } from "@aether/node/internal/cluster/member/peer-addresses";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, clusterName } from "../world/names.ts";
@@ -43,7 +43,7 @@ export function joinCluster(cluster: Cluster, node: SimNode, done: () => void): 
     const isForgotten = inCloud && cluster.history.eventsOf("NodeForgotten").some(({ id }) => id === node.name);
     if (place.v === "out" || isForgotten) node.leave();
     else if (place.v !== "wait" && (!inCloud || cluster.cloud.runsDaemon(node.name)) && !formatting && others.length > 0)
-      request(chance.pick(others), place, peerAddressesOf(statuses));
+      request(chance.pick(others), place, pickPeerAddresses(statuses));
     world.after(place.v === "wait" ? askMs * (0.5 + chance.next()) : commandMs, null, "ask again", again);
   };
   const again = (): void => void ask().catch((error: unknown) => cluster.failed(error));

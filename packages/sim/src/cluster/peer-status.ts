@@ -37,7 +37,7 @@ function ask(cluster: Cluster, from: SimNode, process: Process | null, target: S
       const asked = target.process;
       if (asked === null) return;
       world.within(asked, "asked for peer status", () => {
-        const text = peerStatusOf(target);
+        const text = encodePeerStatus(target);
         if (text === null) return;
         network.pass(target.name, from.name, chance, () => {
           const heard = (): void => resolve(from.build.decodePeerStatus(JSON.parse(text)));
@@ -50,7 +50,7 @@ function ask(cluster: Cluster, from: SimNode, process: Process | null, target: S
 }
 
 /** As they go over the wire; null before the process has looked at its folder. */
-function peerStatusOf({ name, opened, running, watermarks, build, uptimeMs }: SimNode): string | null {
+function encodePeerStatus({ name, opened, running, watermarks, build, uptimeMs }: SimNode): string | null {
   if (watermarks === null) return null;
   const status = running?.driver.status() ?? null;
   const store = opened?.store ?? null;

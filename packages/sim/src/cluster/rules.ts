@@ -8,7 +8,7 @@ import { job, jobs, PlaceJob } from "@aether/node/internal/cluster/agent-session
 import type { Stream } from "../world/stream.ts";
 
 /** The rules that ship; or, to see that the digests notice, rules that throw dice while they evolve. */
-export function rulesOf(dice: Stream | null, rules = registry): Registry {
+export function buildRegistry(dice: Stream | null, rules = registry): Registry {
   if (dice === null) return rules;
   const nouns = rules.nouns.map((noun) => (noun.name === "setting" ? withDice(noun as Noun<SettingRow>, dice) : noun));
   return makeRegistry(nouns as Noun[]);

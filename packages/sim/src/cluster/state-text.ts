@@ -1,7 +1,7 @@
 import type { SimNode } from "./node.ts";
 
 /** Where every node stands, in one line, for a rule that was not met in time. */
-export function stateOf(nodes: readonly SimNode[]): string {
+export function describeNodes(nodes: readonly SimNode[]): string {
   const lines = nodes.map(({ name, member, process, opened, running }) => {
     if (running === null) {
       const phase = process === null ? "is down" : opened === null ? "is opening" : "asks others about its disk";

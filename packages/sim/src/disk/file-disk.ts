@@ -48,7 +48,7 @@ export class FileDisk {
     this.#names = new Map(this.#syncedNames);
     let torn = 0;
     for (const [name, content] of this.#names) {
-      const left = killed ? content.now : leftOf(content, stream);
+      const left = killed ? content.now : contentAfterCrash(content, stream);
       if (Buffer.compare(left, content.now) !== 0) torn += 1;
       if (!isBeginning(left, content.now)) content.damagedAs = name;
       content.now = content.synced = left;
@@ -195,7 +195,7 @@ const isBeginning = (some: Uint8Array, whole: Uint8Array): boolean =>
   some.length <= whole.length && Buffer.compare(some, whole.subarray(0, some.length)) === 0;
 
 /** What a crash leaves of a file. */
-function leftOf({ now, synced }: Content, stream: Stream): Uint8Array {
+function contentAfterCrash({ now, synced }: Content, stream: Stream): Uint8Array {
   if (now === synced) return now;
   const [least, most] = [Math.min(now.length, synced.length), Math.max(now.length, synced.length)];
   const size = stream.pick([now.length, synced.length, least + stream.below(most - least + 1)]);

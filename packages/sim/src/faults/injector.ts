@@ -205,7 +205,7 @@ export class FaultInjector {
     const kind = chance.next();
     const dwells = chance.chance(0.7) ? plan.profile : "none";
     let side = names.filter(() => chance.chance(0.5));
-    if (dwells === "elections") side = halfOf(names, chance);
+    if (dwells === "elections") side = pickHalf(names, chance);
     else if (dwells === "overwrites" && leader !== undefined) side = [leader];
     else if (dwells === "pairs" && leader !== undefined) side = this.#pairOf(leader);
     else if (kind < 0.3) side = [chance.pick(names)];
@@ -232,7 +232,7 @@ export class FaultInjector {
 }
 
 /** Half of the names, any half. */
-const halfOf = (names: readonly string[], chance: Stream): string[] =>
+const pickHalf = (names: readonly string[], chance: Stream): string[] =>
   names
     .map((name) => ({ name, place: chance.next() }))
     .toSorted((a, b) => a.place - b.place)

@@ -79,7 +79,7 @@ export class MemberFaultInjector {
     if (node.gone || leader === undefined || staying.length < 3 || !isSettled(this.#cluster)) return;
     const going = staying.filter((one) => one === node || one.leaving);
     const changes = going.map(({ member }) => ({ op: "remove", id: member as number }) as const);
-    if (!this.#staysSound(leader.driver.status().membership, changes)) return;
+    if (!this.#keepsIntactQuorum(leader.driver.status().membership, changes)) return;
     node.leaving = true;
     this.counts.leaves += 1;
     this.#cluster.world.tell(node.name, `is told to leave${force ? ", by force" : ""}`);
@@ -100,7 +100,7 @@ export class MemberFaultInjector {
     const some = voters.map((id) => ({ id, place: chance.next() })).toSorted((a, b) => a.place - b.place);
     const down = some.slice(0, learners.length === 0 ? 2 : 1).map(({ id }) => ({ op: "addLearner", id }) as const);
     const up = learners.map((id) => ({ op: "addVoter", id }) as const);
-    if (voters.length < 3 || !this.#staysSound(leader.driver.status().membership, [...down, ...up])) return;
+    if (voters.length < 3 || !this.#keepsIntactQuorum(leader.driver.status().membership, [...down, ...up])) return;
     this.counts.joints += 1;
     world.tell(leader.node.name, `is asked for ${[...down, ...up].map(({ op, id }) => `${op} ${id}`).join(", ")} at once`);
     leader.driver.change([...down, ...up], new Uint8Array(0), 5_000).catch(() => undefined);
@@ -137,7 +137,7 @@ export class MemberFaultInjector {
   }
 
   #ask(leader: Leader, changes: readonly Change[]): void {
-    if (!this.#staysSound(leader.driver.status().membership, changes)) return;
+    if (!this.#keepsIntactQuorum(leader.driver.status().membership, changes)) return;
     this.counts.changes += 1;
     this.#cluster.world.tell(leader.node.name, `is asked to ${changes.map(({ op, id }) => `${op} ${id}`).join(", ")}`);
     leader.driver.change(changes, new Uint8Array(), 1_000).catch((error: Error) => {
@@ -150,7 +150,7 @@ export class MemberFaultInjector {
    * Would sound disks be a quorum of what comes after it? A lost number may be a voter still, and must not be left to decide alone; and
    * who was told to leave may be gone any time.
    */
-  #staysSound(membership: Membership, changes: readonly Change[]): boolean {
+  #keepsIntactQuorum(membership: Membership, changes: readonly Change[]): boolean {
     const after = applyConfigChange(membership, { changes, transition: "auto", leave: false, context: new Uint8Array() });
     const sound = this.#cluster.nodes
       .filter((one) => one.member !== null && !one.mayBeLost && !one.leaving)

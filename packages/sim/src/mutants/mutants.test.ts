@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { blockOf, mutantsPage, trustPage } from "../page.ts";
 import { type Copy, makeCopy, mutantsFolder, root } from "./copy.ts";
 import { mutate, parseMutant, readMutants } from "./patch.ts";
-import { knownFirst, merged, mutantsTable, pageOf, readRecord, type Result } from "./record.ts";
+import { knownFirst, merged, mutantsTable, renderPage, readRecord, type Result } from "./record.ts";
 import { runSeeds, upTo } from "./trial.ts";
 
 const mutants = readMutants(mutantsFolder);
@@ -28,7 +28,7 @@ describe("the mutants", () => {
   it("have their results in the record and on the page", () => {
     const record = readRecord();
     expect(record.filter(({ name }) => !mutants.some((mutant) => mutant.name === name))).toEqual([]);
-    expect(blockOf(readFileSync(trustPage, "utf8"), "mutants")).toBe(pageOf(record).trim());
+    expect(blockOf(readFileSync(trustPage, "utf8"), "mutants")).toBe(renderPage(record).trim());
     expect(blockOf(readFileSync(mutantsPage, "utf8"), "mutants")).toBe(mutantsTable(record).trim());
   });
 });
@@ -122,7 +122,9 @@ describe("the record of results", () => {
       result("b", { how: "sound", seed: null, runs: 2_000, rule: null }),
       result("c", { how: "sound", seed: null, runs: 2_000, rule: null, notCaughtBecause: "it costs time only" }),
     ];
-    expect(pageOf(results)).toContain("| caught by the simulator | 1 |\n| … by the first seed | 0 |\n| … within 10 seeds | 1 |");
+    expect(renderPage(results)).toContain(
+      "| caught by the simulator | 1 |\n| … by the first seed | 0 |\n| … within 10 seeds | 1 |",
+    );
     const page = mutantsTable(results);
     expect(page).toContain("| `b` | a rule | not in 2000 | **not explained** |");
     expect(page).toContain("| `c` | a rule | not in 2000 | it costs time only |");

@@ -15,7 +15,7 @@ import {
   merged,
   readRecord,
   type Result,
-  resultOf,
+  buildResult,
   seedsMax,
   type Trial,
   writeRecord,
@@ -80,7 +80,7 @@ function parse(): Options {
   return { all, mutants, seeds, cores, record: values.record, page: values.page, list: values.list };
 }
 
-const say = (line: string): boolean => process.stdout.write(`${line}\n`);
+const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 
 /** Tries the mutants, `cores` at a time, each worker in a copy of its own. */
 async function tryAll({ mutants, all, seeds, cores, record }: Options): Promise<Result[]> {
@@ -88,15 +88,15 @@ async function tryAll({ mutants, all, seeds, cores, record }: Options): Promise<
   const noticed = new Map(readRecord().map(({ name, seed }) => [name, seed]));
   const waiting = [...mutants];
   const results: Result[] = [];
-  const isSound = soundWithoutFault();
+  const isSound = passesWithoutFault();
   let recorded = Promise.resolve();
   const work = async (copy: Copy): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const began = performance.now();
       const trial = await tryOne(copy, mutant, knownFirst(seeds, noticed.get(mutant.name) ?? null), isSound);
-      const result = resultOf(mutant, trial, build, (performance.now() - began) / 1000);
+      const result = buildResult(mutant, trial, build, (performance.now() - began) / 1000);
       results.push(result);
-      say(`${String(results.length).padStart(3)}/${mutants.length}  ${lineOf(result)}`);
+      print(`${String(results.length).padStart(3)}/${mutants.length}  ${formatResult(result)}`);
       // Each as it comes, so that a run that is cut off has not been for nothing; and one after the other.
       if (record) recorded = recorded.then(() => writeRecord(merged(readRecord(), [result], all)));
       await recorded;
@@ -119,7 +119,7 @@ function buildOfSources(): string {
 }
 
 /** Runs the seeds on one mutant. One that is no sounder without the fault has noticed nothing: the next ones are simulated. */
-async function tryOne(copy: Copy, mutant: Mutant, seeds: readonly number[], isSound: SoundWithoutFault): Promise<Trial> {
+async function tryOne(copy: Copy, mutant: Mutant, seeds: readonly number[], isSound: PassesWithoutFault): Promise<Trial> {
   for (let at = 0; at < seeds.length;) {
     copy.put(mutant);
     const outcome = await runSeeds(copy.program, seeds.slice(at), mutant.mixed, mutant.profile);
@@ -132,22 +132,22 @@ async function tryOne(copy: Copy, mutant: Mutant, seeds: readonly number[], isSo
   return { outcome: { how: "sound", seeds: seeds.length }, runs: seeds.length };
 }
 
-type SoundWithoutFault = (copy: Copy, seed: number, mutant: Mutant) => Promise<boolean>;
+type PassesWithoutFault = (copy: Copy, seed: number, mutant: Mutant) => Promise<boolean>;
 
 /** Runs a seed on a copy without a fault, once for all mutants that it may have noticed. */
-function soundWithoutFault(): SoundWithoutFault {
+function passesWithoutFault(): PassesWithoutFault {
   const known = new Map<string, Promise<Outcome>>();
   return async (copy, seed, { mixed, profile }) => {
     const key = `${seed} ${mixed} ${profile}`;
     const outcome = known.get(key) ?? runSeeds(copy.program, [seed], mixed, profile);
     known.set(key, outcome);
     const { how } = await outcome;
-    if (how !== "sound") say(`seed ${seed} is broken without a fault as well: it counts for no mutant`);
+    if (how !== "sound") print(`seed ${seed} is broken without a fault as well: it counts for no mutant`);
     return how === "sound";
   };
 }
 
-function lineOf({ name, how, seed, rule, runs, seconds, message, notCaughtBecause }: Result): string {
+function formatResult({ name, how, seed, rule, runs, seconds, message, notCaughtBecause }: Result): string {
   const time = `${seconds} s`.padStart(6);
   const title = name.padEnd(44);
   if (how === "caught") {
@@ -172,7 +172,7 @@ async function prepare({ mutants }: Options): Promise<string | null> {
 
 async function main(options: Options): Promise<number> {
   if (options.list) {
-    for (const { name, breaks, file } of options.mutants) say(`${name.padEnd(44)} ${breaks} (${file})`);
+    for (const { name, breaks, file } of options.mutants) print(`${name.padEnd(44)} ${breaks} (${file})`);
     return 0;
   }
   if (options.page) {
@@ -187,10 +187,10 @@ async function main(options: Options): Promise<number> {
   const results = await tryAll(options);
   const caught = results.filter(({ how }) => how === "caught").length;
   const other = results.filter((result) => !asExpected(result));
-  say(
+  print(
     `${results.length} mutants, ${caught} caught, ${results.length - caught - other.length} excused, ${other.length} otherwise`,
   );
-  for (const result of other) say(`  ${lineOf(result)}`);
+  for (const result of other) print(`  ${formatResult(result)}`);
   if (options.record) await writeRecord(merged(readRecord(), results, options.all));
   return other.length === 0 ? 0 : 1;
 }

@@ -37,7 +37,7 @@ export interface Trial {
   readonly runs: number;
 }
 
-export function resultOf(mutant: Mutant, { outcome, runs }: Trial, build: string, seconds: number): Result {
+export function buildResult(mutant: Mutant, { outcome, runs }: Trial, build: string, seconds: number): Result {
   const { name, breaks, file, notCaughtBecause } = mutant;
   const caught = outcome.how === "caught";
   return {
@@ -77,12 +77,12 @@ export function merged(old: readonly Result[], results: readonly Result[], mutan
 export async function writeRecord(results: readonly Result[], path = recordFile): Promise<void> {
   mkdirSync(dirname(path), { recursive: true });
   await writeAtomically(path, `${JSON.stringify(results, null, 2)}\n`);
-  await writeBlock("mutants", command, pageOf(results));
+  await writeBlock("mutants", command, renderPage(results));
   await writeBlock("mutants", command, mutantsTable(results), mutantsPage);
 }
 
 /** The counts, as they stand in docs/evidence/trust.md. */
-export function pageOf(results: readonly Result[]): string {
+export function renderPage(results: readonly Result[]): string {
   if (results.length === 0) return "No run is recorded yet.";
   const caught = results.filter(({ how }) => how === "caught");
   const within = (seeds: number): number => caught.filter(({ seed }) => (seed ?? 0) <= seeds).length;

@@ -65,24 +65,24 @@ export function runSeeds(
       seconds = 0;
       if (told.told === "loaded") loaded = true;
       else if (told.violation === null) simulated += 1;
-      else outcome ??= judge(told.seed, told.violation);
+      else outcome ??= classifyViolation(told.seed, told.violation);
     });
     child.on("close", (code) => {
       clearInterval(limit);
       if (code === 0 && loaded) outcome ??= { how: "sound", seeds: simulated };
       if (!loaded) outcome ??= { how: "broken", message: words };
-      resolve(outcome ?? judge(seed(), { rule: "the process ended", message: words }));
+      resolve(outcome ?? classifyViolation(seed(), { rule: "the process ended", message: words }));
     });
   });
 }
 
-function judge(seed: number, { rule, message }: Violated): Outcome {
+function classifyViolation(seed: number, { rule, message }: Violated): Outcome {
   if (noProgram.test(message)) return { how: "broken", message: `seed ${seed}: ${message}` };
-  return { how: "caught", seed, rule: ruleOf(rule, message), message: message.split("\n", 1)[0] ?? "" };
+  return { how: "caught", seed, rule: identifyRule(rule, message), message: message.split("\n", 1)[0] ?? "" };
 }
 
 /** Who ended itself is asked for what ended it: a checker's rule that reached it, or an assertion of its own. */
-function ruleOf(rule: string, message: string): string {
+function identifyRule(rule: string, message: string): string {
   const [, passed] = /\bViolation: ([^:\n]+):/.exec(message) ?? [];
   if (passed !== undefined) return passed;
   if (rule !== "no member ends itself" && rule !== "the process ended" && rule !== "the simulator itself") return rule;

@@ -197,7 +197,7 @@ export class Network {
    */
   #cutShort(from: Endpoint, { build }: Endpoint, envelope: Envelope, link: Link): void {
     this.counts.cutShort += 1;
-    const whole = frameOf(from.build, envelope);
+    const whole = encodeFrame(from.build, envelope);
     const bytes = this.#cutting.chance(0.5) ? whole.subarray(0, this.#cutting.below(whole.length)) : Buffer.from(whole);
     if (bytes.length === whole.length) {
       const at = this.#cutting.below(bytes.length);
@@ -256,13 +256,13 @@ export class Network {
   }
 }
 
-function frameOf(build: Build, envelope: Envelope): Buffer {
+function encodeFrame(build: Build, envelope: Envelope): Buffer {
   const [frame] = build.encodeFrames({ cluster: build.clusterMark(clusterId), from: envelope.from, to: envelope.to }, [envelope]);
   return (frame as { readonly bytes: Buffer }).bytes;
 }
 
 function checkFrame(writer: Build, reader: Build, envelope: Envelope): void {
-  const { ok } = reader.decodeFrame(frameOf(writer, envelope), reader.clusterMark(clusterId));
+  const { ok } = reader.decodeFrame(encodeFrame(writer, envelope), reader.clusterMark(clusterId));
   hold(ok, "builds read each other's frames", () => `${reader.name} refuses a ${envelope.m.t} of ${writer.name}`);
 }
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ifMissing, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { table } from "../page.ts";
-import { sumOf } from "../counts.ts";
+import { sumCounts } from "../counts.ts";
 
 export const soakRecords = join(import.meta.dirname, "../../results/soak.json");
 
@@ -122,7 +122,7 @@ const soundOf = ({ everything, short = false, runs, broken }: SoakRecord, isShor
 /** The block "soak" of docs/evidence/trust.md. */
 export function soakPage(records: readonly SoakRecord[]): string {
   if (records.length === 0) return "No run is recorded yet.";
-  const counts = sumOf(records.map((record) => record.counts));
+  const counts = sumCounts(records.map((record) => record.counts));
   const total = (value: (record: SoakRecord) => number): number => records.reduce((sum, record) => sum + value(record), 0);
   const runs = total((record) => record.runs);
   const broken = total((record) => record.broken.length);
@@ -158,7 +158,7 @@ export function soakPage(records: readonly SoakRecord[]): string {
 }
 
 /** Commit id of the checkout, with "+" when a package has been changed since; "unknown" without git. */
-export function commitOf(folder: string): string {
+export function readCommit(folder: string): string {
   const git = (...args: readonly string[]): string =>
     execFileSync("git", args, { cwd: folder, encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }).trim();
   try {

@@ -4,7 +4,7 @@ import { Worker } from "node:worker_threads";
 import type { RunReport } from "../run-report.ts";
 import type { RunOptions } from "../plan/plan.ts";
 import { type BrokenRun, type SoakProfiles, type SoakRecord } from "./record.ts";
-import { sumOf } from "../counts.ts";
+import { sumCounts } from "../counts.ts";
 
 export interface SoakOptions extends SoakProfiles {
   readonly from: number;
@@ -29,7 +29,10 @@ const resourceLimits = { maxYoungGenerationSizeMb: 64 };
 
 const profiles = ["everything", "outages", "machines", "alerts", "deployments", "fences", "workloads", "agents"] as const;
 
-export function runOf(seed: number, options: Pick<SoakOptions, "mixed" | "short" | (typeof profiles)[number]>): RunOptions {
+export function chooseRunOptions(
+  seed: number,
+  options: Pick<SoakOptions, "mixed" | "short" | (typeof profiles)[number]>,
+): RunOptions {
   const profile = profiles.find((name) => options[name] === true);
   if (profile === undefined) return { seed, mixed: options.mixed ?? false };
   return { seed, [profile]: true, ...(options.short === true && { short: true }) };
@@ -105,7 +108,7 @@ export class Soak {
         while (this.#goesOn()) {
           const seed = this.#next;
           this.#next += 1;
-          const simulated = await ask(worker, runOf(seed, this.#options));
+          const simulated = await ask(worker, chooseRunOptions(seed, this.#options));
           this.#take(seed, simulated);
           if (simulated instanceof Error) break;
         }
@@ -127,7 +130,7 @@ export class Soak {
     if (simulated instanceof Error) return this.#break({ seed, message: `the simulator itself: ${simulated.message}` });
     this.#virtualMs += simulated.virtualMs;
     this.#steps += simulated.steps;
-    this.#counts = sumOf([this.#counts, simulated.counts]);
+    this.#counts = sumCounts([this.#counts, simulated.counts]);
     if (simulated.violation !== null) this.#break({ seed, message: simulated.violation.message });
   }
 

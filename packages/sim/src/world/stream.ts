@@ -18,7 +18,7 @@ export interface Stream {
 
 /** The stream of one concern in the run of one seed: sfc32 (Doty-Humphrey), seeded with a hash of both. */
 export function makeStream(seed: number, concern: string): Stream {
-  let [a, b, c, d] = [seed >>> 0, Math.floor(seed / 2 ** 32) >>> 0, hashOf(concern), 1];
+  let [a, b, c, d] = [seed >>> 0, Math.floor(seed / 2 ** 32) >>> 0, hashText(concern), 1];
   const next = (): number => {
     const mixed = (((a + b) | 0) + d) | 0;
     d = (d + 1) | 0;
@@ -44,7 +44,7 @@ export function makeStream(seed: number, concern: string): Stream {
 }
 
 /** FNV-1a, 32 bits. */
-export function hashOf(text: string, seed = 0x811c9dc5): number {
+export function hashText(text: string, seed = 0x811c9dc5): number {
   let hash = seed;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return hash >>> 0;

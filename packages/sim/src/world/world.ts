@@ -2,7 +2,7 @@
  * Time that passes only when everything has come to rest. What is to happen stands in one queue, ordered by virtual time
  * and then by who asked first; after each event all promises settle before the next one. So two runs of a seed are alike.
  */
-import { hashOf } from "./stream.ts";
+import { hashText } from "./stream.ts";
 
 /** Something that happens in a process, or (owner null) to the world. */
 interface Happening {
@@ -84,7 +84,7 @@ export class World {
   }
 
   mix(...parts: readonly string[]): void {
-    for (const part of parts) this.trace = hashOf(part, this.trace);
+    for (const part of parts) this.trace = hashText(part, this.trace);
   }
 
   /** Mixes in a number, to the last bit. */
@@ -110,7 +110,7 @@ export class World {
   #named(name: string): number {
     let hash = this.#names.get(name);
     if (hash === undefined) {
-      hash = hashOf(name);
+      hash = hashText(name);
       this.#names.set(name, hash);
     }
     return hash;

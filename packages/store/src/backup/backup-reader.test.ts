@@ -8,7 +8,7 @@ import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
 import { byName } from "@aether/core/internal/kernel/world";
-import { blobOf, commitOf, oidOf, treeOf } from "../git/object.ts";
+import { blobOf, encodeCommit, hashObject, encodeTree } from "../git/object.ts";
 import { Folders } from "../git/folders.ts";
 import { BackupReader } from "./backup-reader.ts";
 import { BackedUp, git } from "./testing/backed-up.ts";
@@ -51,7 +51,7 @@ async function edited(b: BackedUp, files: Readonly<Record<string, string | null>
   const [folders, writer] = [new Folders(repository, tree), new QuickPack(repository.packFolder)];
   for (const [path, text] of Object.entries(files)) await folders.put(path, text === null ? null : writer.add(blobOf(text)));
   const commit = { tree: await folders.write(writer), parents: [parent], by: "somebody <some@body>", at, message };
-  const oid = writer.add(commitOf(commit));
+  const oid = writer.add(encodeCommit(commit));
   await writer.finish();
   await repository.moveHead(parent, oid);
   return oid;
@@ -174,7 +174,7 @@ describe("verifying a backup", () => {
     const { b } = await storied();
     const packs = join(b.dir, "objects/pack");
     const x = pathOf("settings", "app/x");
-    const oid = oidOf(blobOf(git(b.dir, "show", `HEAD:${x}`)));
+    const oid = hashObject(blobOf(git(b.dir, "show", `HEAD:${x}`)));
     git(b.dir, "gc", "--quiet", "--prune=now");
     const pack = readdirSync(packs).find((name) => name.endsWith(".pack")) ?? "";
     const at = Number(
@@ -213,7 +213,7 @@ describe("verifying a backup", () => {
       return { name, kind: kind as "blob" | "tree", oid: name === "nodes" ? "1".repeat(40) : oid };
     });
     const writer = new QuickPack(repository.packFolder);
-    const commit = writer.add(commitOf({ tree: writer.add(treeOf(root)), parents: [head], by: "x <x@x>", at, message }));
+    const commit = writer.add(encodeCommit({ tree: writer.add(encodeTree(root)), parents: [head], by: "x <x@x>", at, message }));
     await writer.finish();
     expect(paths(await reader.verify(commit))).toContain("nodes");
   });

@@ -18,7 +18,7 @@ import { eventLoop } from "../timing.ts";
 import { noPace, type Pace } from "../pace.ts";
 import type { StoreTiming } from "../types.ts";
 import { parseMessage } from "./changes.ts";
-import { manifestOf, textOf } from "./reading.ts";
+import { readManifest, readBlobText } from "./reading.ts";
 import { changedFiles } from "./changed-files.ts";
 import type { BackedUpRow, ListedBackup, ThingChange, Verified } from "./types.ts";
 import { verifyCommit } from "./verify.ts";
@@ -62,7 +62,7 @@ export class BackupReader {
   }
 
   async manifest(commit: Oid): Promise<Manifest> {
-    return manifestOf(this.repository, await this.treeOf(commit));
+    return readManifest(this.repository, await this.treeOf(commit));
   }
 
   /** Everything that is wanted, in this registry's versions. */
@@ -82,7 +82,7 @@ export class BackupReader {
       const file = `${observedFolder}/${path}`;
       const oid = await folders.file(file);
       if (oid === null) throw new BackupFault(`${file} is missing`);
-      const seen = parseObserved(this.registry, file, await textOf(this.repository, oid));
+      const seen = parseObserved(this.registry, file, await readBlobText(this.repository, oid));
       const row = codec.row(wanted, seen.observed);
       yield { noun, stored: { id, version: seen.version, index: seen.index, at: seen.at, row } };
     }
@@ -133,7 +133,7 @@ export class BackupReader {
     const steps = this.steps();
     for await (const { path, oid } of folders.files()) {
       if (!isWanted(path.slice(0, path.indexOf("/") + 1 || undefined))) continue;
-      const said = parseThing(this.registry, path, await textOf(this.repository, oid));
+      const said = parseThing(this.registry, path, await readBlobText(this.repository, oid));
       const { thing, codec } = this.current(said, manifest);
       yield { thing, codec, path, folders };
       if (steps.due) await steps.rest();
@@ -143,7 +143,7 @@ export class BackupReader {
 
   private async thingIn(path: string, oid: Oid | null, side: Side | null): Promise<WantedThing | null> {
     if (oid === null || side === null) return null;
-    return this.current(parseThing(this.registry, path, await textOf(this.repository, oid)), side.manifest).thing;
+    return this.current(parseThing(this.registry, path, await readBlobText(this.repository, oid)), side.manifest).thing;
   }
 
   private current(said: WantedThing, manifest: Manifest): { readonly thing: WantedThing; readonly codec: BackupCodec } {
@@ -155,7 +155,7 @@ export class BackupReader {
 
   private async side(commit: Oid): Promise<Side> {
     const tree = await this.treeOf(commit);
-    return { tree, manifest: await manifestOf(this.repository, tree) };
+    return { tree, manifest: await readManifest(this.repository, tree) };
   }
 
   private async treeOf(commit: Oid): Promise<Oid> {

@@ -17,7 +17,7 @@ import { noPace, sharingPace, type Pace } from "../pace.ts";
 import type { EventStore, LogPosition, StoreTiming } from "../types.ts";
 import { checkFollows, codecVersionAt, CommitBuilder, type CommitMade, type Head } from "./commit-builder.ts";
 import { Gathered, idOf, nounOf, type Thing } from "./gathered.ts";
-import { manifestOf } from "./reading.ts";
+import { readManifest } from "./reading.ts";
 import type { BackupMade } from "./types.ts";
 
 /** So many rows are taken from the present in one turn of the loop: some milliseconds. */
@@ -197,7 +197,7 @@ export class BackupWriter {
     if (this.head !== null) this.gathered.lose();
     if (commit === null) return { commit, manifest: null, folders: new Folders(this.repository, null) };
     const { tree } = await this.repository.commit(commit);
-    const manifest = await manifestOf(this.repository, tree);
+    const manifest = await readManifest(this.repository, tree);
     // files of another version's form are written anew, all of them
     const written = (noun: Registry["nouns"][number]): boolean =>
       codecVersionAt(noun, manifest.level) === manifest.facets[noun.name];

@@ -1,5 +1,5 @@
 /** Files that two trees do not have alike, found by reading only the folders that differ. */
-import { entriesOf, type Oid, type TreeEntry } from "../git/object.ts";
+import { parseTree, type Oid, type TreeEntry } from "../git/object.ts";
 import type { Repository } from "../git/repository.ts";
 
 export interface FileChange {
@@ -35,5 +35,5 @@ const oidAs = (kind: TreeEntry["kind"], entry: TreeEntry | undefined): Oid | nul
 
 async function entriesIn(repository: Repository, tree: Oid | null): Promise<Map<string, TreeEntry>> {
   if (tree === null) return new Map();
-  return new Map(entriesOf(await repository.read(tree)).map((entry) => [entry.name, entry]));
+  return new Map(parseTree(await repository.read(tree)).map((entry) => [entry.name, entry]));
 }

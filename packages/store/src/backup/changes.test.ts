@@ -1,7 +1,7 @@
 import { registry } from "@aether/core/internal/registry";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type ChangeKind, Changes, messageOf, parseMessage } from "./changes.ts";
+import { type ChangeKind, Changes, formatMessage, parseMessage } from "./changes.ts";
 
 const position = { index: 812, at: 1_700_000_000_123 };
 const kind = fc.constantFrom<ChangeKind>("created", "changed", "removed");
@@ -20,7 +20,7 @@ describe("a backup's message", () => {
       ["node", "n2", "created"],
       ["node", "n1", "changed"],
     ]);
-    expect(messageOf(changes, position, 12, "asked by operator:olga").split("\n")).toEqual([
+    expect(formatMessage(changes, position, 12, "asked by operator:olga").split("\n")).toEqual([
       "2 nodes, setting cpu_warning",
       "",
       "changed node n1",
@@ -41,8 +41,8 @@ describe("a backup's message", () => {
     const some = fc.uniqueArray(change, { maxLength: 300, selector: ([one, id]) => `${one}/${id}` });
     fc.assert(
       fc.property(some, fc.nat(1_000), fc.string({ unit: "binary", maxLength: 300 }), (list, things, cause) => {
-        const message = messageOf(of(list), position, things, cause);
-        expect(messageOf(of(list.toReversed()), position, things, cause)).toBe(message);
+        const message = formatMessage(of(list), position, things, cause);
+        expect(formatMessage(of(list.toReversed()), position, things, cause)).toBe(message);
         expect(message.split("\n").length).toBeLessThan(32);
         expect(message.length).toBeLessThan(4_000);
         expect(message.replaceAll("\n", "")).not.toMatch(/\p{Cc}/u);
@@ -57,7 +57,7 @@ describe("a backup's message", () => {
   });
 
   it("of somebody else is none", () => {
-    const ours = messageOf(of([]), position, 1, "why");
+    const ours = formatMessage(of([]), position, 1, "why");
     for (const text of [
       "",
       "hello\n",

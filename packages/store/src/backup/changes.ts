@@ -88,7 +88,12 @@ export interface MessageFacts {
 
 const causeCharsMax = 200;
 
-export function messageOf(changes: Changes, position: Pick<LogPosition, "index" | "at">, things: number, cause: string): string {
+export function formatMessage(
+  changes: Changes,
+  position: Pick<LogPosition, "index" | "at">,
+  things: number,
+  cause: string,
+): string {
   const { index, at } = position;
   const lines = changes.lines();
   return [

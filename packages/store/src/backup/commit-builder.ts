@@ -13,14 +13,14 @@ import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import { Folders } from "../git/folders.ts";
-import { blobOf, commitOf, oidOf, type Oid } from "../git/object.ts";
+import { blobOf, encodeCommit, hashObject, type Oid } from "../git/object.ts";
 import { ObjectPack } from "../git/object-pack.ts";
 import type { Repository } from "../git/repository.ts";
 import type { Steps } from "../git/steps.ts";
 import type { LogPosition } from "../types.ts";
-import { Changes, messageOf } from "./changes.ts";
+import { Changes, formatMessage } from "./changes.ts";
 import type { Thing } from "./gathered.ts";
-import { textOf, wantedOf } from "./reading.ts";
+import { readBlobText, hashDesiredState } from "./reading.ts";
 
 /** So many things of which only what was seen has changed are named. */
 const seenMax = 10_000;
@@ -110,7 +110,7 @@ export class CommitBuilder {
       const noun = this.backedUp.get(name);
       if (noun?.backup === undefined) continue;
       const file = stored === undefined ? null : wantedFile(noun, stored);
-      const now = file === null ? null : oidOf(blobOf(file.text));
+      const now = file === null ? null : hashObject(blobOf(file.text));
       this.parts.tell(`${name}/${id}`, now);
       other ||= (await this.parts.head.folders.file(pathOf(noun.backup.folder, id))) !== now;
       await this.breathe();
@@ -138,17 +138,17 @@ export class CommitBuilder {
     const { head, repository, moment, cluster, steps } = this.parts;
     await folders.put(manifestPath, null);
     await folders.writeFolders(this.writer, steps);
-    const manifest = this.manifest(wantedOf(await folders.top()));
+    const manifest = this.manifest(hashDesiredState(await folders.top()));
     await folders.put(manifestPath, this.writer.add(blobOf(manifestText(manifest))));
     const things = Object.values(manifest.counts).reduce((sum, count) => sum + count, 0);
     const tree = await folders.write(this.writer, steps);
     const commit = this.writer.add(
-      commitOf({
+      encodeCommit({
         tree,
         parents: head.commit === null ? [] : [head.commit],
         by: `Aether <aether@${cluster.name}>`,
         at: Math.floor(moment.at / 1_000),
-        message: messageOf(this.changes, moment, things, cause),
+        message: formatMessage(this.changes, moment, things, cause),
       }),
     );
     const made = await this.writer.finish(steps);
@@ -187,7 +187,7 @@ export class CommitBuilder {
   /** What was there, and what is there now. */
   private async put(path: string, text: string | undefined): Promise<readonly [Oid | null, Oid | null]> {
     const blob = text === undefined ? null : blobOf(text);
-    const oid = blob === null ? null : oidOf(blob);
+    const oid = blob === null ? null : hashObject(blob);
     const there = await this.folders.put(path, oid);
     const before = this.parts.all ? await this.parts.head.folders.file(path) : there;
     if (blob !== null && before !== oid) this.writer.add(blob, oid ?? undefined);
@@ -197,7 +197,7 @@ export class CommitBuilder {
   /** For people, and the same as if its thing had been seen to go. */
   private async idIn(path: string, oid: Oid): Promise<string> {
     try {
-      return parseThing(this.parts.registry, path, await textOf(this.parts.repository, oid)).id;
+      return parseThing(this.parts.registry, path, await readBlobText(this.parts.repository, oid)).id;
     } catch (error) {
       if (!(error instanceof BackupFault)) throw error;
       return path.slice(path.lastIndexOf("/") + 1);

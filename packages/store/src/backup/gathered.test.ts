@@ -4,7 +4,7 @@ import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-fi
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { describe, expect, it } from "vitest";
 import { members } from "@aether/core/internal/cluster/member/state";
-import { blobOf, oidOf } from "../git/object.ts";
+import { blobOf, hashObject } from "../git/object.ts";
 import { Gathered } from "./gathered.ts";
 
 /** A store whose batches the test makes up. */
@@ -78,7 +78,7 @@ describe("what has changed since a commit", () => {
     const { gathered, apply } = watched(bench);
     const fileNow = (): string => {
       const file = wantedFile(registry.noun("node") as Noun, bench.world.get(members, "n2")!);
-      return oidOf(blobOf(file?.text ?? ""));
+      return hashObject(blobOf(file?.text ?? ""));
     };
     gathered.committed(10);
     apply(["node/n2"], 11);

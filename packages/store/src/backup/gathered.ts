@@ -6,7 +6,7 @@ import { wantedFile } from "@aether/core/internal/cluster/backup-format/thing-fi
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { byName } from "@aether/core/internal/kernel/world";
 import type { EventStore } from "../types.ts";
-import { blobOf, oidOf, type Oid } from "../git/object.ts";
+import { blobOf, hashObject, type Oid } from "../git/object.ts";
 
 /** More are not remembered: to find them among all rows is cheaper than to hold them. */
 const gatheredMax = 50_000;
@@ -166,7 +166,7 @@ export class Gathered {
     const noun = this.registry.noun(nounOf(thing));
     const stored = this.store.world.get(byName(nounOf(thing)), idOf(thing));
     const file = noun === undefined || stored === undefined ? null : wantedFile(noun, stored);
-    return file === null ? null : oidOf(blobOf(file.text));
+    return file === null ? null : hashObject(blobOf(file.text));
   }
 }
 

@@ -21,7 +21,7 @@ export async function stretchAt(store: Store, time: number, clock: number): Prom
   for (const one of newest - clock > aheadLeastMs ? [...recorded, { clock, log: newest }] : recorded) {
     // What has no later time than the clock showed had surely been written by then.
     const sure = await indexAt(store, one.clock);
-    if (time >= one.log || time <= (await timeOf(store, sure))) continue;
+    if (time >= one.log || time <= (await readEntryTime(store, sure))) continue;
     const to = (await indexAt(store, one.log)) ?? store.applied;
     return { from: (sure ?? store.stats().first - 1) + 1, to, aheadMs: one.log - one.clock };
   }
@@ -29,7 +29,7 @@ export async function stretchAt(store: Store, time: number, clock: number): Prom
 }
 
 /** The beginning of time for an entry that is not there. */
-async function timeOf(store: Pick<EventStore, "entries">, index: number | null): Promise<number> {
+async function readEntryTime(store: Pick<EventStore, "entries">, index: number | null): Promise<number> {
   const page = index === null ? null : await store.entries(index, 1);
   return page === null || "compacted" in page ? Number.NEGATIVE_INFINITY : (page.entries[0]?.at ?? Number.NEGATIVE_INFINITY);
 }

@@ -11,11 +11,11 @@ import {
 } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { entriesOf, ObjectDamaged, type GitObject, type Oid, type TreeEntry } from "../git/object.ts";
+import { parseTree, ObjectDamaged, type GitObject, type Oid, type TreeEntry } from "../git/object.ts";
 import { NoSuchCommit, type Repository } from "../git/repository.ts";
 import type { Steps } from "../git/steps.ts";
 import { parseMessage } from "./changes.ts";
-import { wantedOf } from "./reading.ts";
+import { hashDesiredState } from "./reading.ts";
 import { faultsMax, type FileFault, type Verified } from "./types.ts";
 
 /**
@@ -143,10 +143,10 @@ class Check {
     for (const path of this.observed) this.fault(path, "it is missing, though what was seen is there");
     const { manifest } = this;
     if (manifest === null) return;
-    if (wantedOf(root) !== manifest.wanted)
+    if (hashDesiredState(root) !== manifest.wanted)
       this.fault(
         manifestPath,
-        `it says ${manifest.wanted} of all that is wanted, and that is ${wantedOf(root)}: files were edited`,
+        `it says ${manifest.wanted} of all that is wanted, and that is ${hashDesiredState(root)}: files were edited`,
       );
     for (const noun of new Set([...Object.keys(manifest.counts), ...this.counts.keys()])) {
       const [said, found] = [manifest.counts[noun] ?? 0, this.counts.get(noun) ?? 0];
@@ -159,7 +159,7 @@ class Check {
 
   private async folder(path: string, oid: Oid): Promise<TreeEntry[] | undefined> {
     const object = await this.object(path === "" ? "/" : path, oid);
-    return object === undefined ? undefined : this.reading(path, () => Promise.resolve().then(() => entriesOf(object)));
+    return object === undefined ? undefined : this.reading(path, () => Promise.resolve().then(() => parseTree(object)));
   }
 
   private async text(path: string, oid: Oid): Promise<string | undefined> {

@@ -10,7 +10,7 @@ import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { settings } from "@aether/core/internal/cluster/setting/state";
 import { apply, begin, gone, stage, desired } from "../events/testing/restoring.ts";
-import { commitOf, entriesOf, treeOf } from "../git/object.ts";
+import { encodeCommit, parseTree, encodeTree } from "../git/object.ts";
 import type { EventStore } from "../types.ts";
 import type { BackupReader } from "./backup-reader.ts";
 import { indexAt, worldAt, type WorldAt } from "./world-at.ts";
@@ -129,12 +129,12 @@ describe("a log position", () => {
     const newer = await repository.commit(bad?.commit ?? "");
     // the manifest of one commit and the settings of another
     const writer = new QuickPack(repository.packFolder);
-    const old = entriesOf(await repository.read(older.tree)).find(({ name }) => name === "settings");
-    const entries = entriesOf(await repository.read(newer.tree)).map((entry) =>
+    const old = parseTree(await repository.read(older.tree)).find(({ name }) => name === "settings");
+    const entries = parseTree(await repository.read(newer.tree)).map((entry) =>
       entry.name === "settings" && old !== undefined ? old : entry,
     );
-    const tree = writer.add(treeOf(entries));
-    const edited = writer.add(commitOf({ ...newer, tree, parents: [bad?.commit ?? ""] }));
+    const tree = writer.add(encodeTree(entries));
+    const edited = writer.add(encodeCommit({ ...newer, tree, parents: [bad?.commit ?? ""] }));
     await writer.finish();
     await repository.moveHead(bad?.commit ?? "", edited);
     await b.member.compact(good?.index ?? 0);

@@ -7,12 +7,12 @@ import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-f
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
-import { entriesOf, ObjectDamaged, type Oid } from "../git/object.ts";
+import { parseTree, ObjectDamaged, type Oid } from "../git/object.ts";
 import { Steps } from "../git/steps.ts";
 import { noPace, type Pace } from "../pace.ts";
 import type { EventStore } from "../types.ts";
 import type { BackupReader } from "./backup-reader.ts";
-import { wantedOf } from "./reading.ts";
+import { hashDesiredState } from "./reading.ts";
 import { ScratchWorld, TooLittle } from "./scratch-world.ts";
 import type { ListedBackup } from "./types.ts";
 
@@ -64,7 +64,7 @@ export async function worldAt(parts: WorldAtParts, index: number): Promise<World
   const { store } = parts;
   const { applied } = store;
   if (!Number.isSafeInteger(index) || index < 1 || index > applied)
-    return { ok: false, why: `the log goes from index 1 to ${applied}, and has no ${index}`, ranges: await rangesOf(parts) };
+    return { ok: false, why: `the log goes from index 1 to ${applied}, and has no ${index}`, ranges: await findRanges(parts) };
   const reasons: string[] = [];
   for (const base of await basesFor(parts, index)) {
     try {
@@ -85,7 +85,7 @@ export async function worldAt(parts: WorldAtParts, index: number): Promise<World
     }
   }
   const why = `no backup and no log leads to index ${index}`;
-  return { ok: false, why: [why, ...reasons].join("; "), ranges: await rangesOf(parts) };
+  return { ok: false, why: [why, ...reasons].join("; "), ranges: await findRanges(parts) };
 }
 
 /**
@@ -154,7 +154,7 @@ async function fromBackup(parts: WorldAtParts, base: Oid, index: number): Promis
   if (manifest.index > index) throw new Unfit(`its ${manifestPath} says index ${manifest.index}`);
   await expectOwn(parts, manifest);
   const { tree } = await reader.repository.commit(base);
-  if (wantedOf(entriesOf(await reader.repository.read(tree))) !== manifest.wanted)
+  if (hashDesiredState(parseTree(await reader.repository.read(tree))) !== manifest.wanted)
     throw new Unfit(`what it holds is not what its ${manifestPath} says`);
   const world = new ScratchWorld(registry, false);
   const steps = new Steps(pace);
@@ -200,7 +200,7 @@ async function replay(parts: WorldAtParts, world: ScratchWorld, from: number, to
   return last;
 }
 
-async function rangesOf({ reader, store }: WorldAtParts): Promise<readonly IndexRange[]> {
+async function findRanges({ reader, store }: WorldAtParts): Promise<readonly IndexRange[]> {
   const { applied } = store;
   const { first } = store.stats();
   const singles = new Map<number, IndexRange>();

@@ -19,7 +19,7 @@ import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../ty
 import type { AppliedState } from "./applied-state.ts";
 import { nounOf } from "./applied-state.ts";
 import { EntryTooLarge, encodeEntry } from "./entry-codec.ts";
-import { fingerprintOf } from "./fingerprint.ts";
+import { fingerprintCommand } from "./fingerprint.ts";
 import { InFlight } from "./in-flight.ts";
 import type { Pending } from "./in-flight.ts";
 import { Observations } from "./observations.ts";
@@ -86,7 +86,7 @@ export class Decider {
       done(this.refused(refusal ?? unknownCommand(s.command)));
       return;
     }
-    const fingerprint = s.request === null ? "" : fingerprintOf(s.command, known.type);
+    const fingerprint = s.request === null ? "" : fingerprintCommand(s.command, known.type);
     if (s.request !== null && this.answered(s, fingerprint, done)) return;
     this.decide(s, known, fingerprint, done);
   }
@@ -255,7 +255,7 @@ export class Decider {
     const expands = made.events.some((event) => this.standsForOthers(event));
     const outcome = (this.port as ConsensusPort).propose([bytes]);
     if (!outcome.ok) {
-      done({ ok: false, rejection: refusalOf(outcome.why), leader: outcome.leader });
+      done({ ok: false, rejection: toRejection(outcome.why), leader: outcome.leader });
       return;
     }
     invariant(outcome.term === this.role.term, "consensus tells of a new term before it takes entries in it");
@@ -320,7 +320,7 @@ export class Decider {
       const type = this.parts.registry.event(event.type);
       invariant(type !== undefined && type.v === event.v, `${event.type} v${event.v} is decided in its registered version`);
       // no cluster is below the first level, so most events need no look at the cluster's row
-      if (type.level <= firstLevel) continue;
+      if (type.level <= firstFeatureLevel) continue;
       const level = this.level();
       if (type.level > level) {
         const hint = "once every member runs the new version: aether cluster upgrade --finalize";
@@ -369,7 +369,7 @@ const replay = (r: Remembered): Answer => ({
   ...(r.answer === undefined ? {} : { answer: r.answer }),
 });
 
-function refusalOf(why: Refusal): Rejection {
+function toRejection(why: Refusal): Rejection {
   switch (why) {
     case "uncommittedQuota":
       return reject("overloaded", "too much is waiting to be committed", "slow down and try again");
@@ -387,7 +387,7 @@ function refusalOf(why: Refusal): Rejection {
   }
 }
 
-const firstLevel = 1;
+const firstFeatureLevel = 1;
 
 /** `featureLevel` of the cluster's row; the first before there is one. */
-const clusterFeatureLevel = (world: World): number => theCluster(world)?.row.featureLevel ?? firstLevel;
+const clusterFeatureLevel = (world: World): number => theCluster(world)?.row.featureLevel ?? firstFeatureLevel;

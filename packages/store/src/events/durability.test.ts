@@ -9,7 +9,7 @@ import type { MemberOptions } from "./testing/one-member.ts";
 import { encodeEntry } from "./entry-codec.ts";
 import { sessionLimits } from "./sessions.ts";
 import { eventLoop } from "../timing.ts";
-import { kindRange, openLevelState } from "./state-db.ts";
+import { kindRange, openLevelDbState } from "./state-db.ts";
 import type { StateDb } from "./state-db.ts";
 import { openEventStore, openEventStoreOn, setAside } from "./open.ts";
 import { openSnapshots } from "../snapshots.ts";
@@ -140,7 +140,7 @@ describe("the flush behind the apply", () => {
     const m = await leading({ flushMs: 60_000 });
     const answersOnDisk = async (): Promise<number> => {
       await m.store.close();
-      const db = await openLevelState(m.state);
+      const db = await openLevelDbState(m.state);
       let bytes = 0;
       for await (const page of db.scan(kindRange(1, "s"))) for (const [, value] of page) bytes += value.length;
       await db.close();
@@ -279,7 +279,7 @@ describe("a state folder that is damaged", () => {
     await someHistory(m);
     const before = picture(m);
     await m.store.close();
-    const db = await openLevelState(m.state);
+    const db = await openLevelDbState(m.state);
     const gone: Uint8Array[] = [];
     for await (const page of db.scan({ gte: Buffer.from([0]), lt: Buffer.from("meta") }))
       gone.push(page[page.length - 1]?.[0] as Uint8Array);

@@ -4,7 +4,7 @@ import type { Command, CommandType } from "@aether/core/internal/kernel/command"
 import { packValue } from "./value-codec.ts";
 
 /** 96 bits. Neither the order of the top-level fields matters, nor which name of a renamed command is used. */
-export function fingerprintOf(command: Command, { formerly }: CommandType): string {
+export function fingerprintCommand(command: Command, { formerly }: CommandType): string {
   const named = formerly === undefined ? command : { ...command, type: formerly.type };
   const fields = Object.entries(named).filter(([, value]) => value !== undefined);
   fields.sort(([a], [b]) => (a < b ? -1 : 1));

@@ -1,7 +1,7 @@
 import { registry } from "@aether/core/internal/registry";
 import { initialise, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { instanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
+import { cloudInstanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { decodeEntry } from "./entry-codec.ts";
 import { OneMember } from "./testing/one-member.ts";
 
@@ -16,7 +16,7 @@ async function clusterAt(featureLevel: () => number) {
     member,
     raise: (type: string) => member.ask({ type, id: "home", ...condition }, "r1", memberOf("n1")),
     last: () => decodeEntry(member.log.entries.at(-1)!.data),
-    row: () => member.store.world.get(instanceConditions, "home")?.row,
+    row: () => member.store.world.get(cloudInstanceConditions, "home")?.row,
   };
 }
 

@@ -47,7 +47,7 @@ export class HistoryIndex {
   take(): Iterable<HistoryPack | null> {
     this.writing = this.pending;
     this.pending = { things: [], indexes: [] };
-    return packsOf(this.writing);
+    return encodePacks(this.writing);
   }
 
   flushed(): void {
@@ -55,7 +55,7 @@ export class HistoryIndex {
   }
 }
 
-function* packsOf(told: Told): Generator<HistoryPack | null, void, undefined> {
+function* encodePacks(told: Told): Generator<HistoryPack | null, void, undefined> {
   const { indexes } = told;
   const writer = new ByteWriter();
   for (let from = 0; from < indexes.length;) {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { openLevelState } from "./state-db.ts";
+import { openLevelDbState } from "./state-db.ts";
 import { OneMember, picture } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";
 
@@ -52,7 +52,7 @@ describe("the log's horizon", () => {
     const m = await leading({ snapshotEveryEntries: 200, keepEntries: 5, flushMs: 1 });
     const keys = async (): Promise<number> => {
       await m.store.close();
-      const db = await openLevelState(m.state);
+      const db = await openLevelDbState(m.state);
       let n = 0;
       for await (const page of db.scan({ gte: Buffer.from([0]), lt: Buffer.from("meta") })) n += page.length;
       await db.close();

@@ -16,11 +16,11 @@ import type { AppliedState } from "./applied-state.ts";
 import { MemberEventStore } from "./event-store.ts";
 import { noPacks } from "./pack-list.ts";
 import { restoreSnapshot } from "./snapshot-stream.ts";
-import { openLevelState } from "./state-db.ts";
+import { openLevelDbState } from "./state-db.ts";
 import type { StateDb } from "./state-db.ts";
 import { StateDisk } from "./state-disk.ts";
 import { loadState } from "./state-load.ts";
-import { emptyDisk, headOf } from "./state-meta.ts";
+import { emptyDisk, buildHead } from "./state-meta.ts";
 import { eventLoop } from "../timing.ts";
 import { Damaged } from "./value-codec.ts";
 
@@ -40,7 +40,7 @@ export function openEventStore(
   snapshots: SnapshotStore,
   installed: SnapMeta | null = null,
 ): Promise<EventStore> {
-  return openEventStoreOn({ open: openLevelState, setAside }, options, registry, log, snapshots, installed);
+  return openEventStoreOn({ open: openLevelDbState, setAside }, options, registry, log, snapshots, installed);
 }
 
 /** Where states lie: LevelDB folders, a simulator's, or some that fail on demand. */
@@ -130,7 +130,7 @@ async function openFolder({
     if (loaded !== null) checkHistory(loaded.meta.applied, log);
     if (loaded !== null) return { state: loaded.state, disk: new StateDisk(db, loaded.meta, loaded.packs, timing) };
     const state = emptyState(registry, isCheckpoint);
-    return { state, disk: new StateDisk(db, { ...headOf(state), generation: 1, disk: emptyDisk }, noPacks(), timing) };
+    return { state, disk: new StateDisk(db, { ...buildHead(state), generation: 1, disk: emptyDisk }, noPacks(), timing) };
   } catch (error) {
     await db.close();
     throw error;

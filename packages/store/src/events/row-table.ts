@@ -71,7 +71,7 @@ export class RowTable {
 
   /** The number of the row with this id, removed or not; -1 when there is none. */
   find(id: string): number {
-    const key = keyOf(id);
+    const key = hashId(id);
     const { index, keys } = this;
     const mask = index.length - 1;
     for (let at = key & mask; ; at = (at + 1) & mask) {
@@ -97,7 +97,7 @@ export class RowTable {
     this.storedBytes += payload?.length ?? 0;
     this.cellOf[row] = cell;
     this.flags[row] = 0;
-    this.keys[row] = keyOf(id);
+    this.keys[row] = hashId(id);
     this.enter(row);
     return row;
   }
@@ -283,7 +283,7 @@ function widened<T extends Uint8Array | Uint32Array | Float64Array>(from: T, to:
 }
 
 /** 32 bits of the id. */
-function keyOf(id: string): number {
+function hashId(id: string): number {
   let h = seed;
   for (let i = 0; i < id.length; i++) h = Math.imul(h ^ id.charCodeAt(i), 0x01000193);
   h = Math.imul(h ^ (h >>> 15), 0x2c1b3c6d);

@@ -8,7 +8,7 @@ import {
   keyNumber,
   metaKey,
   numberKey,
-  openLevelState,
+  openLevelDbState,
   withGeneration,
 } from "./state-db.ts";
 import type { Pair, StateDb, StateOp } from "./state-db.ts";
@@ -120,7 +120,7 @@ describe.each([
       const m = await make(told);
       const before = picture(m);
       await m.store.close();
-      const db = await openLevelState(m.state);
+      const db = await openLevelDbState(m.state);
       const records = await recordsOf(db, kind);
       expect(records.length).toBeGreaterThan(kind === "meta" ? 0 : 1);
       if (kind !== "meta") expect(Buffer.from(records[0]?.[0] ?? []).readUInt32BE(0)).toBe(generation);

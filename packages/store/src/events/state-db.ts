@@ -132,7 +132,7 @@ async function writeInSteps(db: Level<Uint8Array, Uint8Array>, ops: readonly Sta
  * Opens or creates the folder. Its files are checked first, because LevelDB serves altered ones, or ends the process over
  * them. Rejects with Damaged, with LevelDB's error when it cannot make sense of the files, or when another process holds them.
  */
-export async function openLevelState(dir: string): Promise<StateDb> {
+export async function openLevelDbState(dir: string): Promise<StateDb> {
   const present = (await readdir(dir).catch(orMissing)) ?? [];
   const found = present.length === 0 ? null : await inspectDatabase(dir);
   if (found?.state === "damaged") throw new Damaged(found.detail);

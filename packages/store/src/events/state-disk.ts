@@ -18,7 +18,7 @@ import { encodeRow } from "./row-table.ts";
 import type { Rows, TakenRow } from "./rows.ts";
 import { bareKey, keyNumber, kindRange, metaKey, numberKey, rowKey, withGeneration } from "./state-db.ts";
 import type { StateDb, StateOp, StateView } from "./state-db.ts";
-import { RunningSum, encodeMeta, headOf } from "./state-meta.ts";
+import { RunningSum, encodeMeta, buildHead } from "./state-meta.ts";
 import type { StateMeta } from "./state-meta.ts";
 import { Damaged, unseal } from "./value-codec.ts";
 
@@ -172,7 +172,7 @@ export class StateDisk {
     if (state.applied.index <= this.meta.applied.index) return this.meta.applied.index;
     await this.prepare(state);
     // from here to the next await everything is of one moment
-    const head = headOf(state);
+    const head = buildHead(state);
     const rows = state.rows.takeDirty();
     const answers = state.sessions.takeFresh();
     const { floor } = state.sessions;

@@ -38,7 +38,7 @@ export interface StateMeta extends StateHead {
 }
 
 /** The head of `state` as it is now. */
-export const headOf = (state: AppliedState): StateHead => ({
+export const buildHead = (state: AppliedState): StateHead => ({
   format: stateFormat,
   applied: state.applied,
   membership: state.membership,

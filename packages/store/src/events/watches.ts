@@ -147,7 +147,7 @@ export class Watches {
     if (thing === undefined || first === undefined) return false;
     this.move(watcher, "looking");
     const limit = (unclear.at(-1) as RecordedEntry).index - first.index + 1;
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       const told = await this.parts.tells(thing, first.index, limit);
       if (watcher.state !== "looking") return;
       this.move(watcher, "behind");
@@ -155,7 +155,7 @@ export class Watches {
       this.deliver(watcher, entries, (entry) => (told === null ? unclear.includes(entry) : told.includes(entry.index)));
       if (this.goesOn(watcher)) this.schedule();
     };
-    look().catch(() => this.end(watcher, "stopped"));
+    poll().catch(() => this.end(watcher, "stopped"));
     return true;
   }
 

@@ -13,7 +13,7 @@ export interface Ahead {
 }
 
 /** `theirs`: whether the other one has a commit, and so all that it needs. */
-export async function aheadOf(repository: Repository, head: Oid, theirs: (oid: Oid) => boolean): Promise<Ahead> {
+export async function findCommitsAhead(repository: Repository, head: Oid, theirs: (oid: Oid) => boolean): Promise<Ahead> {
   const commits: Oid[] = [];
   const boundary = await repository.boundary();
   let cut: { readonly oid: Oid; readonly kept: number } | null = null;

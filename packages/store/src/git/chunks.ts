@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { promisify } from "node:util";
 import { deflate } from "node:zlib";
-import { commitOf, entriesOf, oidOf, treeOf, type GitObject, type Oid, type TreeEntry } from "./object.ts";
+import { encodeCommit, parseTree, hashObject, encodeTree, type GitObject, type Oid, type TreeEntry } from "./object.ts";
 import { kindCodes, objectHead, packHead } from "./pack-format.ts";
 import { Refused } from "./remote-faults.ts";
 import { fetchCommit } from "./remote-fetch.ts";
@@ -37,7 +37,7 @@ export function pushChunks(
     const lacking = all.filter((n) => !advertised.refs.has(`${ref}/${n}`));
     if (lacking.length > 0 && advertised.refs.size + lacking.length > refsMax)
       throw new Refused(`the remote would have more than ${refsMax} refs`);
-    for (const n of lacking) await createRef(remote, advertised, `${ref}/${n}`, await packOf(read(n * chunkBytes)));
+    for (const n of lacking) await createRef(remote, advertised, `${ref}/${n}`, await buildPack(read(n * chunkBytes)));
   });
 }
 
@@ -66,7 +66,7 @@ export async function* readChunks(
   try {
     for (let n = Math.floor(offset / chunkBytes), skip = offset % chunkBytes; n * chunkBytes < bytes; n++) {
       const { repository, commit } = await openChunk(`${ref}/${n}`);
-      for (const { oid } of entriesOf(await repository.read((await repository.commit(commit)).tree))) {
+      for (const { oid } of parseTree(await repository.read((await repository.commit(commit)).tree))) {
         const part = (await repository.read(oid)).bytes;
         if (skip < part.length) yield part.subarray(skip);
         skip = Math.max(0, skip - part.length);
@@ -83,10 +83,10 @@ function present(commit: Oid | null): Oid {
 }
 
 /** Of the first chunk of `parts`. */
-async function packOf(parts: AsyncIterable<Uint8Array>): Promise<{ readonly commit: Oid; readonly pack: readonly Buffer[] }> {
+async function buildPack(parts: AsyncIterable<Uint8Array>): Promise<{ readonly commit: Oid; readonly pack: readonly Buffer[] }> {
   const objects = new Map<Oid, Buffer[]>();
   const add = async (object: GitObject): Promise<Oid> => {
-    const oid = oidOf(object);
+    const oid = hashObject(object);
     if (!objects.has(oid))
       objects.set(oid, [objectHead(kindCodes[object.kind], object.bytes.length), await compress(object.bytes, { level: 1 })]);
     return oid;
@@ -97,9 +97,9 @@ async function packOf(parts: AsyncIterable<Uint8Array>): Promise<{ readonly comm
     entries.push({ name: String(entries.length).padStart(2, "0"), kind: "blob", oid: await add({ kind: "blob", bytes }) });
     if ((taken += bytes.length) >= chunkBytes) break;
   }
-  const tree = await add(treeOf(entries));
+  const tree = await add(encodeTree(entries));
   const commit = await add(
-    commitOf({ tree, parents: [], by: "Aether <aether@localhost>", at: 0, message: "Chunk of an artifact" }),
+    encodeCommit({ tree, parents: [], by: "Aether <aether@localhost>", at: 0, message: "Chunk of an artifact" }),
   );
   const pack = [packHead(objects.size), ...[...objects.values()].flat()];
   return { commit, pack: [...pack, pack.reduce((sum, piece) => sum.update(piece), createHash("sha1")).digest()] };

@@ -7,7 +7,7 @@ import type { FileFolder, OpenFile } from "../file-folder.ts";
 import type { FolderTree } from "../folder-tree.ts";
 import { noPace } from "../pace.ts";
 import { consolidate } from "./consolidate.ts";
-import { commitOf, ObjectDamaged, type Oid } from "./object.ts";
+import { encodeCommit, ObjectDamaged, type Oid } from "./object.ts";
 import { Repository } from "./repository.ts";
 import { cutHistory } from "./shallow.ts";
 import { rowPath, rowText, startStory } from "./testing/story.ts";
@@ -258,7 +258,7 @@ async function packOfNext(repository: Repository): Promise<Oid> {
   const head = (await repository.head()) ?? "";
   const writer = new QuickPack(repository.packFolder);
   const { tree } = await repository.commit(head);
-  const oid = writer.add(commitOf({ tree, parents: [head], by: "Aether <a@b>", at: 1_700_009_999, message: "next" }));
+  const oid = writer.add(encodeCommit({ tree, parents: [head], by: "Aether <a@b>", at: 1_700_009_999, message: "next" }));
   await writer.finish();
   return oid;
 }

@@ -2,7 +2,7 @@
  * Commits made anew on another parent, for a repository that lacks what our history was cut from: git servers take no history with a part
  * missing. Tree, author, time and message stay; the names change. The same commits on the same parent have the same names each time.
  */
-import { type Oid, oidOf } from "./object.ts";
+import { type Oid, hashObject } from "./object.ts";
 import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
 
@@ -22,7 +22,7 @@ export async function* copiesOnto(
   let last = parent;
   for (const of of commits.toReversed()) {
     const bytes = withParent((await repository.read(of)).bytes, last);
-    last = oidOf({ kind: "commit", bytes });
+    last = hashObject({ kind: "commit", bytes });
     yield { of, as: last, bytes };
     if (steps.due) await steps.rest();
   }

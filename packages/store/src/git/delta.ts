@@ -73,7 +73,7 @@ class DeltaReader {
 /** A delta that makes `target` of `base`; not always the shortest. */
 export function makeDelta(base: Uint8Array, target: Uint8Array): Buffer {
   const out: number[] = [...varint(base.length), ...varint(target.length)];
-  const places = blocksOf(base);
+  const places = indexBlocks(base);
   let plain = 0;
   const insert = (to: number): void => {
     for (let from = plain; from < to; from += insertMax) {
@@ -83,7 +83,7 @@ export function makeDelta(base: Uint8Array, target: Uint8Array): Buffer {
     }
   };
   for (let at = 0; at < target.length;) {
-    const found = at + blockBytes <= target.length ? longest(base, target, at, places.get(hashOf(target, at)) ?? []) : null;
+    const found = at + blockBytes <= target.length ? longest(base, target, at, places.get(hashBlock(target, at)) ?? []) : null;
     if (found === null) {
       at++;
       continue;
@@ -107,10 +107,10 @@ export function makeDelta(base: Uint8Array, target: Uint8Array): Buffer {
 /** Where in the base blocks with this hash begin; so many of one hash are looked at. */
 const sameMax = 8;
 
-function blocksOf(base: Uint8Array): Map<number, number[]> {
+function indexBlocks(base: Uint8Array): Map<number, number[]> {
   const places = new Map<number, number[]>();
   for (let at = 0; at + blockBytes <= base.length; at += blockBytes) {
-    const hashed = hashOf(base, at);
+    const hashed = hashBlock(base, at);
     const same = places.get(hashed);
     if (same === undefined) places.set(hashed, [at]);
     else if (same.length < sameMax) same.push(at);
@@ -118,7 +118,7 @@ function blocksOf(base: Uint8Array): Map<number, number[]> {
   return places;
 }
 
-function hashOf(bytes: Uint8Array, at: number): number {
+function hashBlock(bytes: Uint8Array, at: number): number {
   let h = 0;
   for (let i = at; i < at + blockBytes; i++) h = Math.imul(h ^ (bytes[i] as number), 0x01000193);
   return h;

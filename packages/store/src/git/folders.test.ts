@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { Folders } from "./folders.ts";
-import { blobOf, commitOf, entriesOf, ObjectDamaged, type Oid, oidOf, type TreeEntry, treeOf } from "./object.ts";
+import { blobOf, encodeCommit, parseTree, ObjectDamaged, type Oid, hashObject, type TreeEntry, encodeTree } from "./object.ts";
 import { Repository } from "./repository.ts";
 import { TreeBytes } from "./tree-bytes.ts";
 import { QuickPack } from "./testing/quick-pack.ts";
@@ -36,7 +36,7 @@ async function commit(
     await held.put(path, text === null ? null : writer.add({ kind: "blob", bytes: Buffer.from(text) }));
   const tree = await held.write(writer);
   const parents = parent === null ? [] : [parent];
-  const oid = writer.add(commitOf({ tree, parents, by: "aether <aether@localhost>", at: 1_700_000_000, message: "x" }));
+  const oid = writer.add(encodeCommit({ tree, parents, by: "aether <aether@localhost>", at: 1_700_000_000, message: "x" }));
   await writer.finish();
   await repository.moveHead(parent, oid);
   return writer.objects;
@@ -115,7 +115,7 @@ describe("folders of a commit", () => {
       ["a/b/c", null],
       ["x/y", null],
     ]);
-    expect((await repository.commit((await repository.head()) ?? "")).tree).toBe(oidOf(treeOf([])));
+    expect((await repository.commit((await repository.head()) ?? "")).tree).toBe(hashObject(encodeTree([])));
     await commit(repository, held, [["a", "file"]]);
     await commit(repository, held, [["a/b", "below"]]);
     expect([...(await filesOf(await anew(repository))).keys()]).toEqual(["a/b"]);
@@ -132,9 +132,9 @@ describe("folders made anew beside others", () => {
     const old = await anew(repository);
     const again = new Folders(repository, null);
     const writer = new QuickPack(repository.packFolder);
-    for (const [path, text] of files.slice(1)) await again.put(path, oidOf(blobOf(text)));
+    for (const [path, text] of files.slice(1)) await again.put(path, hashObject(blobOf(text)));
     await again.put("a/7/new", writer.add(blobOf("new")));
-    await again.put("c/d/other", oidOf(blobOf("x")));
+    await again.put("c/d/other", hashObject(blobOf("x")));
     await again.writeFolders(writer, undefined, old);
     // the new file; the folders a/0, a/7, a, c/d, c
     expect(writer.objects).toBe(1 + 5);
@@ -149,7 +149,7 @@ describe("folders made anew beside others", () => {
     const tree = await again.write(new QuickPack(repository.packFolder), undefined, old);
     expect(tree).toMatch(/^[0-9a-f]{40}$/);
     const same = new Folders(repository, null);
-    for (const [path, text] of [...files, ["b/only", "x"], ["top", "y"]] as const) await same.put(path, oidOf(blobOf(text)));
+    for (const [path, text] of [...files, ["b/only", "x"], ["top", "y"]] as const) await same.put(path, hashObject(blobOf(text)));
     const nothing = new QuickPack(repository.packFolder);
     expect(await same.write(nothing, undefined, old)).toBe((await repository.commit((await repository.head()) ?? "")).tree);
     expect(nothing.objects).toBe(0);
@@ -182,15 +182,15 @@ describe("a tree's bytes", () => {
           else expected.set(each, { name: each, kind, oid });
           expect(tree.find(each)).toEqual(gone ? null : { kind, oid });
         }
-        const whole = treeOf([...expected.values()]);
+        const whole = encodeTree([...expected.values()]);
         expect(Buffer.from(tree.object.bytes)).toEqual(Buffer.from(whole.bytes));
-        expect([...tree.entries()]).toEqual(entriesOf(whole));
+        expect([...tree.entries()]).toEqual(parseTree(whole));
       }),
     );
   });
 
   it("that are none are refused", () => {
-    const bytes = Buffer.from(treeOf([{ name: "a", kind: "blob", oid: "1".repeat(40) }]).bytes);
+    const bytes = Buffer.from(encodeTree([{ name: "a", kind: "blob", oid: "1".repeat(40) }]).bytes);
     expect(() => new TreeBytes({ kind: "blob", bytes })).toThrow(ObjectDamaged);
     for (const cut of [1, 5, 8, 12, bytes.length - 1])
       expect(() => new TreeBytes({ kind: "tree", bytes: bytes.subarray(0, cut) }).find("b"), `${cut}`).toThrow(ObjectDamaged);

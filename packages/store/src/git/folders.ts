@@ -3,7 +3,7 @@
  * new objects, and nothing else is read, so that a change costs what its path costs, whatever else there is.
  */
 import type { ObjectSink } from "./object-pack.ts";
-import { oidOf, type Oid, type TreeEntry } from "./object.ts";
+import { hashObject, type Oid, type TreeEntry } from "./object.ts";
 import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
 import { TreeBytes } from "./tree-bytes.ts";
@@ -186,7 +186,7 @@ export class Folders {
     if (folder.oid !== null) return folder.oid;
     await this.writeInside(folder, sink, steps, known);
     const { object } = await this.treeOf(folder);
-    const oid = oidOf(object);
+    const oid = hashObject(object);
     if (known?.folder.oid !== oid) sink.add(object, oid);
     folder.oid = oid;
     if (sink.full) await sink.spill();

@@ -8,13 +8,13 @@ export function parseGitConfig(text: string): ReadonlyMap<string, string> {
     const head = /^\s*\[\s*([\w.-]+)(?:\s+"((?:[^"\\]|\\.)*)")?\s*\](.*)$/.exec(line);
     if (head !== null) section = `${head[1]?.toLowerCase()}.${head[2] === undefined ? "" : `${head[2]}.`}`;
     const entry = /^\s*([a-z][\w-]*)\s*(?:=\s*(.*)|[#;].*)?$/i.exec(head?.[3] ?? line);
-    if (entry !== null) values.set(`${section}${entry[1]?.toLowerCase()}`, valueOf(entry[2]));
+    if (entry !== null) values.set(`${section}${entry[1]?.toLowerCase()}`, parseValue(entry[2]));
   }
   return values;
 }
 
 /** A key alone says yes. What follows a # or ; outside of quotes is a comment. */
-const valueOf = (text = "true"): string =>
+const parseValue = (text = "true"): string =>
   [...text.matchAll(/"((?:[^"\\]|\\.)*)"|([^"#;]+)|([#;]).*/g)]
     .map(([, quoted, plain]) => quoted?.replaceAll(/\\(.)/g, "$1") ?? plain ?? "")
     .join("")

@@ -6,7 +6,7 @@ import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { openFileFolder } from "../file-folder.ts";
 import { applyDelta, makeDelta } from "./delta.ts";
-import { commitOf, entriesOf, type GitObject, ObjectDamaged, oidOf, parseCommit, treeOf } from "./object.ts";
+import { encodeCommit, parseTree, type GitObject, ObjectDamaged, hashObject, parseCommit, encodeTree } from "./object.ts";
 import { PackFile } from "./pack-file.ts";
 import { PackIndex } from "./pack-index.ts";
 import { noPace } from "../pace.ts";
@@ -43,9 +43,9 @@ function story(write: (object: GitObject) => string): { head: string; files: Map
     for (let i = round; i < 40; i += round + 1)
       files.set(`row-${i}.json`, Buffer.from(JSON.stringify({ i, round, fill: "x".repeat(i * 50) })));
     const entries = [...files].map(([name, bytes]) => ({ name, kind: "blob" as const, oid: write({ kind: "blob", bytes }) }));
-    const inner = write(treeOf(entries));
+    const inner = write(encodeTree(entries));
     const tree = write(
-      treeOf([
+      encodeTree([
         { name: "rows", kind: "tree", oid: inner },
         { name: "rows.txt", kind: "blob", oid: write(text(`round ${round}\n`)) },
         { name: "rows-of", kind: "blob", oid: write(text("")) },
@@ -58,7 +58,7 @@ function story(write: (object: GitObject) => string): { head: string; files: Map
       at: 1_700_000_000 + round,
       message: `round ${round}\n\nwhy: ü`,
     };
-    parents = [write(commitOf(commit))];
+    parents = [write(encodeCommit(commit))];
   }
   return { head: parents[0] ?? "", files };
 }
@@ -66,13 +66,13 @@ function story(write: (object: GitObject) => string): { head: string; files: Map
 /** Gives the object's number in the pack. */
 function putWhole(builder: PackBuilder, object: GitObject): number {
   const { length } = object.bytes;
-  return builder.put(Buffer.from(oidOf(object), "hex"), kindCodes[object.kind], length, deflated(object.bytes, 6));
+  return builder.put(Buffer.from(hashObject(object), "hex"), kindCodes[object.kind], length, deflated(object.bytes, 6));
 }
 
 /** The same; `base`: the number of the object that it is a delta against. */
 function putDelta(builder: PackBuilder, object: GitObject, base: number, against: GitObject): number {
   const delta = makeDelta(against.bytes, object.bytes);
-  return builder.putDelta(Buffer.from(oidOf(object), "hex"), base, delta.length, deflated(delta, 6));
+  return builder.putDelta(Buffer.from(hashObject(object), "hex"), base, delta.length, deflated(delta, 6));
 }
 
 describe("a pack that was written", () => {
@@ -107,7 +107,7 @@ describe("a pack that was written", () => {
     }
     expect(names[0]).toBe(names[1]);
     const pack = await PackFile.open(folder, names[0] ?? "");
-    for (const object of objects) expect((await pack.read(oidOf(object), nowhere))?.bytes).toEqual(object.bytes);
+    for (const object of objects) expect((await pack.read(hashObject(object), nowhere))?.bytes).toEqual(object.bytes);
     expect(git("fsck", "--full", "--unreachable").split("\n").length).toBe(31);
   });
 
@@ -125,8 +125,8 @@ describe("a pack that was written", () => {
     expect(git("verify-pack", "-v", join(packs, `${made?.name}.pack`))).toContain("chain length = 29: 1 object");
     const pack = await PackFile.open(folder, made?.name ?? "");
     for (const version of versions) {
-      expect((await pack.read(oidOf(version), nowhere))?.bytes).toEqual(version.bytes);
-      expect(git("cat-file", "blob", oidOf(version))).toBe(Buffer.from(version.bytes).toString());
+      expect((await pack.read(hashObject(version), nowhere))?.bytes).toEqual(version.bytes);
+      expect(git("cat-file", "blob", hashObject(version))).toBe(Buffer.from(version.bytes).toString());
     }
   });
 
@@ -160,7 +160,7 @@ describe("a pack that was written", () => {
     const base = text("row 1 and some more of what there is");
     const over = text("row 1 and some more of what there was");
     putDelta(builder, over, putWhole(builder, base), base);
-    const oids = [...rows, base, over].map(oidOf);
+    const oids = [...rows, base, over].map(hashObject);
     const name = (await builder.finish(new Steps(noPace)))?.name ?? "";
     for (const ending of ["pack", "idx"]) {
       const file = join(packs, `${name}.${ending}`);
@@ -175,7 +175,7 @@ describe("a pack that was written", () => {
           for (const oid of oids) {
             const object = await pack.read(oid, nowhere);
             if (object === null) throw new ObjectDamaged("it is not there");
-            expect(oidOf(object)).toBe(oid);
+            expect(hashObject(object)).toBe(oid);
           }
         } catch (error) {
           expect(error, `byte ${at}`).toBeInstanceOf(ObjectDamaged);
@@ -228,26 +228,26 @@ describe("objects", () => {
   it("are named and ordered as git does it", () => {
     const { git, dir } = repository();
     writeFileSync(join(dir, "blob"), "hello\n");
-    expect(oidOf(text("hello\n"))).toBe(git("hash-object", join(dir, "blob")).trim());
-    expect(oidOf({ kind: "blob", bytes: Buffer.alloc(100_000, 7) })).toMatch(/^[0-9a-f]{40}$/);
-    expect(oidOf(treeOf([]))).toBe("4b825dc642cb6eb9a060e54bf8d69288fbee4904");
-    const oid = oidOf(text(""));
+    expect(hashObject(text("hello\n"))).toBe(git("hash-object", join(dir, "blob")).trim());
+    expect(hashObject({ kind: "blob", bytes: Buffer.alloc(100_000, 7) })).toMatch(/^[0-9a-f]{40}$/);
+    expect(hashObject(encodeTree([]))).toBe("4b825dc642cb6eb9a060e54bf8d69288fbee4904");
+    const oid = hashObject(text(""));
     const names = ["a", "a.b", "a-b", "ab", "ä", "Z"];
     const entries = names.map((name, i) => ({ name, oid, kind: i % 2 === 0 ? ("tree" as const) : ("blob" as const) }));
-    const back = entriesOf(treeOf(entries));
+    const back = parseTree(encodeTree(entries));
     expect(back.toSorted((a, b) => (a.name < b.name ? -1 : 1))).toEqual(entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)));
   });
 
   it("that are something else are refused", () => {
-    expect(() => entriesOf(text("x"))).toThrow(ObjectDamaged);
+    expect(() => parseTree(text("x"))).toThrow(ObjectDamaged);
     expect(() => parseCommit(text("x"))).toThrow(ObjectDamaged);
     expect(() => parseCommit({ kind: "commit", bytes: Buffer.from("tree x\n\nhm") })).toThrow(ObjectDamaged);
     expect(() => new PackIndex(Buffer.alloc(2_000))).toThrow(ObjectDamaged);
-    const tree = treeOf([{ name: "a", kind: "blob", oid: oidOf(text("")) }]).bytes;
+    const tree = encodeTree([{ name: "a", kind: "blob", oid: hashObject(text("")) }]).bytes;
     for (let cut = 1; cut < tree.length; cut++)
-      expect(() => entriesOf({ kind: "tree", bytes: tree.subarray(0, cut) })).toThrow(ObjectDamaged);
+      expect(() => parseTree({ kind: "tree", bytes: tree.subarray(0, cut) })).toThrow(ObjectDamaged);
     const link = Buffer.concat([Buffer.from("120000 a\0"), Buffer.alloc(20)]);
-    expect(() => entriesOf({ kind: "tree", bytes: link })).toThrow(/mode 120000/);
+    expect(() => parseTree({ kind: "tree", bytes: link })).toThrow(/mode 120000/);
   });
 
   it("commits come back as they went in", () => {
@@ -258,6 +258,6 @@ describe("objects", () => {
       at: 17,
       message: "x\n\ny\n",
     };
-    expect(parseCommit(commitOf(commit))).toEqual(commit);
+    expect(parseCommit(encodeCommit(commit))).toEqual(commit);
   });
 });

@@ -3,7 +3,7 @@ import { crc32, type Inflate, inflateSync } from "node:zlib";
 import { type FileFolder, type OpenFile, withFile } from "../file-folder.ts";
 import { compressedMax } from "./compress.ts";
 import { applyDelta } from "./delta.ts";
-import { type GitObject, ObjectDamaged, oidOf, type Oid } from "./object.ts";
+import { type GitObject, ObjectDamaged, hashObject, type Oid } from "./object.ts";
 import { type EntryHead, entryHeadBytes, kindsByCode, parseEntryHead } from "./pack-file.ts";
 import { writeIndex } from "./pack-index-writer.ts";
 import { packHeadBytes } from "./pack-format.ts";
@@ -115,7 +115,7 @@ class Indexing {
   }
 
   private name(i: number, object: GitObject): void {
-    this.names.write(oidOf(object), i * oidBytes, "hex");
+    this.names.write(hashObject(object), i * oidBytes, "hex");
     this.codes[i] = 1;
     this.cache.set(i, object);
     this.cached += object.bytes.length;

@@ -9,7 +9,7 @@ import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { Oid } from "./object.ts";
 import { Refused } from "./remote-faults.ts";
 import { branch } from "./repository.ts";
-import { Said } from "./side-band.ts";
+import { ServerMessages } from "./side-band.ts";
 
 /** No check takes so long. */
 const hookMs = 600_000;
@@ -66,7 +66,7 @@ function run(
   words: readonly string[],
   env: Readonly<Record<string, string>>,
 ): Promise<{ readonly code: number | null; readonly said: string }> {
-  const said = new Said();
+  const said = new ServerMessages();
   const { PATH, HOME, LANG } = process.env;
   // nothing else of this process's environment: it may hold secrets
   const child = spawn(hook, [...words], {

@@ -1,7 +1,7 @@
 /** New objects as one pack: named by what they are, compressed as they come. */
 import type { FileFolder } from "../file-folder.ts";
 import { deflated } from "./compress.ts";
-import { type GitObject, oidOf, type Oid } from "./object.ts";
+import { type GitObject, hashObject, type Oid } from "./object.ts";
 import { PackBuilder } from "./pack-builder.ts";
 import { kindCodes, type PackMade } from "./pack-format.ts";
 import type { Steps } from "./steps.ts";
@@ -16,7 +16,7 @@ export interface ObjectSink {
 }
 
 /** git's own default: of objects as small as these it costs no more than less would. Folders are hashes mostly, of which zlib makes nothing less. */
-const levels = { blob: 6, commit: 6, tag: 6, tree: 0 } as const;
+const compressionLevels = { blob: 6, commit: 6, tag: 6, tree: 0 } as const;
 
 /** One at a time of one name in a folder, which is part of its files' names until it is finished. */
 export class ObjectPack implements ObjectSink {
@@ -34,9 +34,10 @@ export class ObjectPack implements ObjectSink {
     return this.builder.full;
   }
 
-  add({ kind, bytes }: GitObject, oid: Oid = oidOf({ kind, bytes })): Oid {
+  add({ kind, bytes }: GitObject, oid: Oid = hashObject({ kind, bytes })): Oid {
     const name = Buffer.from(oid, "hex");
-    if (this.builder.find(name) < 0) this.builder.put(name, kindCodes[kind], bytes.length, deflated(bytes, levels[kind]));
+    if (this.builder.find(name) < 0)
+      this.builder.put(name, kindCodes[kind], bytes.length, deflated(bytes, compressionLevels[kind]));
     return oid;
   }
 

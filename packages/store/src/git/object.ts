@@ -36,7 +36,7 @@ const oneShotBytes = 4_096;
 const modes = { blob: "100644", tree: "40000" } as const;
 
 /** The object's name. */
-export function oidOf({ kind, bytes }: GitObject): Oid {
+export function hashObject({ kind, bytes }: GitObject): Oid {
   const head = `${kind} ${bytes.length}\0`;
   if (bytes.length > oneShotBytes) return createHash("sha1").update(head).update(bytes).digest("hex");
   return hash("sha1", Buffer.concat([Buffer.from(head), bytes]), "hex");
@@ -45,7 +45,7 @@ export function oidOf({ kind, bytes }: GitObject): Oid {
 export const blobOf = (text: string): GitObject => ({ kind: "blob", bytes: Buffer.from(text) });
 
 /** A tree of these entries, in git's order: by bytes, folders as if their names ended with a slash. */
-export function treeOf(entries: readonly TreeEntry[]): GitObject {
+export function encodeTree(entries: readonly TreeEntry[]): GitObject {
   const keyed = entries.map((entry) => ({ entry, key: entry.kind === "tree" ? `${entry.name}/` : entry.name }));
   keyed.sort(keyed.every(({ key }) => isAscii(key)) ? byUnits : byBytes);
   let size = 0;
@@ -68,7 +68,7 @@ const byUnits = (a: Keyed, b: Keyed): number => (a.key < b.key ? -1 : 1);
 const byBytes = (a: Keyed, b: Keyed): number => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key));
 
 /** Throws {@link ObjectDamaged}, also for links and submodules, which no backup holds. */
-export function entriesOf({ kind, bytes }: GitObject): TreeEntry[] {
+export function parseTree({ kind, bytes }: GitObject): TreeEntry[] {
   if (kind !== "tree") throw new ObjectDamaged(`a ${kind} is no tree`);
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const entries: TreeEntry[] = [];
@@ -87,7 +87,7 @@ export function entriesOf({ kind, bytes }: GitObject): TreeEntry[] {
 }
 
 /** A commit whose author is its committer. */
-export function commitOf({ tree, parents, by, at, message }: Commit): GitObject {
+export function encodeCommit({ tree, parents, by, at, message }: Commit): GitObject {
   const who = `${by} ${at} +0000`;
   const lines = [`tree ${tree}`, ...parents.map((parent) => `parent ${parent}`), `author ${who}`, `committer ${who}`, ""];
   return { kind: "commit", bytes: Buffer.from(`${lines.join("\n")}\n${message.trimEnd()}\n`) };

@@ -16,11 +16,11 @@ import type { Steps } from "./steps.ts";
 import type { Transfer } from "./transfer.ts";
 import { added } from "./tree-diff.ts";
 
-const level = 6;
+const compressionLevel = 6;
 /** Packs become one once in many backups. */
 const openTries = 3;
 /** The clock is looked at after so many objects that cost next to nothing. */
-const lookEvery = 2_048;
+const clockCheckEvery = 2_048;
 
 /** Brings the objects of those commits that are not in what the other one has into the pack. Gives the name of the newest one there. */
 export async function gather(
@@ -30,7 +30,7 @@ export async function gather(
   { steps, onProgress }: Transfer,
 ): Promise<Oid> {
   const line = { copied: null, ...ahead };
-  const names = await namesOf(repository, line, steps);
+  const names = await collectObjectIds(repository, line, steps);
   const sources: PackSource[] = [];
   try {
     await openHolding(repository, names, sources, steps);
@@ -48,14 +48,14 @@ export async function gather(
     const name = names.nameAt(i);
     if (builder.find(name) >= 0) continue;
     const { kind, bytes } = await repository.read(name.toString("hex"));
-    builder.put(name, kindCodes[kind], bytes.length, deflated(bytes, level));
+    builder.put(name, kindCodes[kind], bytes.length, deflated(bytes, compressionLevel));
     if (builder.full) await builder.flush();
   }
   let [newest = line.common ?? ""] = line.commits;
   if (line.copied === null) return newest;
   newest = line.copied.parent ?? "";
   for await (const { as, bytes } of copiesOnto(repository, line.commits, line.copied.parent, steps)) {
-    builder.put(Buffer.from(as, "hex"), kindCodes.commit, bytes.length, deflated(bytes, level));
+    builder.put(Buffer.from(as, "hex"), kindCodes.commit, bytes.length, deflated(bytes, compressionLevel));
     if (builder.full) await builder.flush();
     newest = as;
   }
@@ -83,12 +83,12 @@ async function holdsAny(index: PackIndex, names: OidTable, steps: Steps): Promis
   for (let i = 0; i < (fewer ? index.count : names.size); i++) {
     const there = fewer ? names.find(index.nameAt(i)) >= 0 : index.find(names.nameAt(i).toString("hex")) !== null;
     if (there) return true;
-    if (i % lookEvery === 0 && steps.due) await steps.rest();
+    if (i % clockCheckEvery === 0 && steps.due) await steps.rest();
   }
   return false;
 }
 
-async function namesOf(repository: Repository, line: Line, steps: Steps): Promise<OidTable> {
+async function collectObjectIds(repository: Repository, line: Line, steps: Steps): Promise<OidTable> {
   const packs = repository.packFiles;
   const packed = (oid: Oid): boolean => packs.some(({ index }) => index.find(oid) !== null);
   const all = line.common === null && line.cut === null && line.copied === null && line.commits.every(packed);
@@ -101,7 +101,7 @@ async function namesIn(packs: readonly PackFile[], steps: Steps): Promise<OidTab
   for (const { index } of packs) {
     for (let i = 0; i < index.count; i++) {
       names.add(index.nameAt(i));
-      if (i % lookEvery === 0 && steps.due) await steps.rest();
+      if (i % clockCheckEvery === 0 && steps.due) await steps.rest();
     }
   }
   return names;

@@ -2,7 +2,7 @@
 import { type FileFolder, wholeFile, withFile } from "../file-folder.ts";
 import { compressedMax, inflated } from "./compress.ts";
 import { applyDelta } from "./delta.ts";
-import { type GitObject, ObjectDamaged, type ObjectKind, oidOf, type Oid } from "./object.ts";
+import { type GitObject, ObjectDamaged, type ObjectKind, hashObject, type Oid } from "./object.ts";
 import { PackBlocks } from "./pack-blocks.ts";
 import { PackIndex } from "./pack-index.ts";
 import { kindCodes, nameDelta, offsetDelta, packHeadBytes } from "./pack-format.ts";
@@ -56,7 +56,7 @@ export class PackFile {
     const offset = this.index.find(oid);
     if (offset === null) return null;
     const object = await this.objectAt(offset, find, 0);
-    if (oidOf(object) !== oid) throw new ObjectDamaged(`object ${oid} in ${this.name} is altered`);
+    if (hashObject(object) !== oid) throw new ObjectDamaged(`object ${oid} in ${this.name} is altered`);
     return object;
   }
 

@@ -9,7 +9,7 @@ const pieceBytes = 64 * 1024;
 const spareBytes = 32;
 const sumBytes = 20;
 /** The clock is looked at after so many objects that cost next to nothing. */
-const lookEvery = 8_192;
+const clockCheckEvery = 8_192;
 
 /** Objects in any order. */
 export interface IndexedObjects {
@@ -48,14 +48,14 @@ async function sortedByName(objects: IndexedObjects, steps: Steps): Promise<{ or
   const counts = new Uint32Array(fanout);
   for (let i = 0; i < objects.size; i++) {
     (counts[objects.nameAt(i)[0] as number] as number)++;
-    if (i % lookEvery === 0 && steps.due) await steps.rest();
+    if (i % clockCheckEvery === 0 && steps.due) await steps.rest();
   }
   for (let byte = 1; byte < fanout; byte++) (counts[byte] as number) += counts[byte - 1] as number;
   const order = new Uint32Array(objects.size);
   const ends = counts.slice();
   for (let i = 0; i < objects.size; i++) {
     order[--(ends[objects.nameAt(i)[0] as number] as number)] = i;
-    if (i % lookEvery === 0 && steps.due) await steps.rest();
+    if (i % clockCheckEvery === 0 && steps.due) await steps.rest();
   }
   for (let byte = 0; byte < fanout; byte++) {
     const from = byte === 0 ? 0 : (counts[byte - 1] as number);

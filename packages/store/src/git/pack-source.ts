@@ -17,7 +17,7 @@ const nearBytes = 16 * 1024;
 const sortAtOnce = 16 * 1024;
 
 /** The clock is looked at after so many objects that cost next to nothing. */
-const lookEvery = 4_096;
+const clockCheckEvery = 4_096;
 
 /** An object as it lies in the pack. */
 export interface StoredEntry {
@@ -152,7 +152,7 @@ export class PackSource {
       const i = key % this.count;
       this.indexed[place] = i;
       this.offsets[place] = (key - i) / this.count;
-      if (place % lookEvery === 0 && steps.due) await steps.rest();
+      if (place % clockCheckEvery === 0 && steps.due) await steps.rest();
     }
   }
 
@@ -170,7 +170,7 @@ export class PackSource {
     for (let place = this.count - 1; place >= 0; place--) {
       const base = this.baseOf(place);
       if (base >= 0) this.heights[base] = Math.max(this.heightOf(base), this.heightOf(place) + 1);
-      if (place % lookEvery === 0 && steps.due) await steps.rest();
+      if (place % clockCheckEvery === 0 && steps.due) await steps.rest();
     }
   }
 
@@ -214,7 +214,7 @@ async function byOffset(index: PackIndex, steps: Steps): Promise<Float64Array> {
     const key = index.offsetAt(i) * count + i;
     if (!Number.isSafeInteger(key)) throw new RangeError("a pack of so many bytes and objects is beyond what is packed anew");
     sorted[i] = key;
-    if (i % lookEvery === 0 && steps.due) await steps.rest();
+    if (i % clockCheckEvery === 0 && steps.due) await steps.rest();
   }
   for (let from = 0; from < count; from += sortAtOnce) {
     sorted.subarray(from, from + sortAtOnce).sort();
@@ -228,7 +228,7 @@ async function byOffset(index: PackIndex, steps: Steps): Promise<Float64Array> {
       for (let at = from, a = from, b = middle; at < end; at++) {
         const first = b >= end || (a < middle && (sorted[a] as number) <= (sorted[b] as number));
         merged[at] = sorted[first ? a++ : b++] as number;
-        if (at % lookEvery === 0 && steps.due) await steps.rest();
+        if (at % clockCheckEvery === 0 && steps.due) await steps.rest();
       }
     }
     [sorted, merged] = [merged, sorted];

@@ -84,7 +84,7 @@ export interface Advertisement {
  * What to ask a server for: of these what it offers, and who asks where the server has said who it is. A server may break off on anything
  * else.
  */
-export function chosenOf({ capabilities }: Advertisement, wanted: readonly string[]): string {
+export function negotiate({ capabilities }: Advertisement, wanted: readonly string[]): string {
   const named = [...capabilities].some((each) => each.startsWith("agent="));
   return [...wanted.filter((each) => capabilities.has(each)), ...(named ? ["agent=aether"] : [])].join(" ");
 }

@@ -1,5 +1,5 @@
 /** Which commits a push sends, and whether they keep their names there. */
-import { type Ahead, aheadOf } from "./ahead.ts";
+import { type Ahead, findCommitsAhead } from "./ahead.ts";
 import { copiesOnto } from "./copied-commits.ts";
 import type { Oid } from "./object.ts";
 import { Diverged, Refused } from "./remote-faults.ts";
@@ -37,7 +37,7 @@ export interface Asked {
 /** Rejects with {@link Diverged} where the other one has commits that were never ours, unless that is forced. */
 export async function lineFor(asked: Asked): Promise<Line> {
   const { repository, head, where, theirs, force, before, takesCut } = asked;
-  const onward = await aheadOf(repository, head, (oid) => oid === theirs);
+  const onward = await findCommitsAhead(repository, head, (oid) => oid === theirs);
   if (onward.common !== null) return { ...onward, copied: null };
   if (theirs !== null) {
     const line = await lineOnCopy(asked, theirs, onward);
@@ -45,7 +45,7 @@ export async function lineFor(asked: Asked): Promise<Line> {
     if (!force) throw line === null ? new Diverged(where, theirs) : new Refused(`${where} ${withoutNames}`);
   }
   const known = theirs === null ? new Set<Oid>() : await asked.known();
-  const ahead = known.size === 0 ? onward : await aheadOf(repository, head, (oid) => known.has(oid));
+  const ahead = known.size === 0 ? onward : await findCommitsAhead(repository, head, (oid) => known.has(oid));
   return { ...ahead, copied: ahead.cut === null || takesCut || before === undefined ? null : { parent: null } };
 }
 
@@ -54,7 +54,7 @@ const withoutNames =
 
 /** Where theirs is the copy of a commit of ours, or one that was cut off here, the line goes on from it. Null where it is neither. */
 async function lineOnCopy({ repository, head, before, steps }: Asked, theirs: Oid, onward: Ahead): Promise<Line | null> {
-  const since = before == null ? onward : await aheadOf(repository, head, (oid) => oid === before.commit);
+  const since = before == null ? onward : await findCommitsAhead(repository, head, (oid) => oid === before.commit);
   if (theirs === before?.as) return { ...since, copied: { parent: theirs } };
   if (before == null && since.cut === null) return null;
   // a push that was taken, and whoever sent it did not live to say so

@@ -4,10 +4,10 @@ import { Readable } from "node:stream";
 import { withFile } from "../file-folder.ts";
 import { indexPack } from "./index-pack.ts";
 import type { Oid } from "./object.ts";
-import { type Advertisement, chosenOf, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
+import { type Advertisement, negotiate, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
 import { Refused } from "./remote-faults.ts";
 import { branch, Repository } from "./repository.ts";
-import { firstBand, Said } from "./side-band.ts";
+import { firstBand, ServerMessages } from "./side-band.ts";
 import { askForRefs, callService, type HttpRemote, shown } from "./smart-http.ts";
 import { making, type Transfer } from "./transfer.ts";
 
@@ -43,7 +43,7 @@ export async function fetchCommit(
   repository: Repository,
   transfer: Transfer,
 ): Promise<void> {
-  const body = Buffer.from(`${pktLine(`want ${commit} ${chosenOf(advertised, wanted)}\n`)}${flush}${pktLine("done\n")}`);
+  const body = Buffer.from(`${pktLine(`want ${commit} ${negotiate(advertised, wanted)}\n`)}${flush}${pktLine("done\n")}`);
   const request = { body: Readable.from([body]), length: body.length };
   await callService(remote, service, request, (_, answer) => receive(repository, answer, transfer));
 }
@@ -81,7 +81,7 @@ async function* packIn(answer: AsyncIterable<Uint8Array>): AsyncIterable<Buffer>
   const lines = new PktReader(answer);
   const first = await lines.next();
   if (first?.toString().trimEnd() !== "NAK") throw new ProtocolFault("the remote does not answer what it was asked for");
-  yield* firstBand(lines.rest(), new Said());
+  yield* firstBand(lines.rest(), new ServerMessages());
 }
 
 /** The SHA-1 of all but the last bytes, which should be that. */

@@ -44,7 +44,7 @@ export async function pushLocal(
   const line = await lineFor({ repository, head, where: dir, theirs, known, force, before, takesCut: true, steps });
   if (theirs !== null && line.commits.length === 0 && line.copied !== null)
     return { pushed: head, as: theirs, objects: 0, bytes: 0 };
-  if (theirs !== null && isYes(config.get("receive.denynonfastforwards")) && !goesOn(line, theirs))
+  if (theirs !== null && isYes(config.get("receive.denynonfastforwards")) && !isFastForward(line, theirs))
     throw new Refused(`${dir} takes nothing in place of what it has: receive.denyNonFastForwards is set there`);
   const { as, made, move } = await bring(repository, dir, line, transfer);
   const push = { dir, hooksPath: config.get("core.hookspath"), from: theirs, to: as, signal };
@@ -61,7 +61,7 @@ export async function pushLocal(
   return { pushed: head, as, objects: made?.objects ?? 0, bytes: made?.bytes ?? 0 };
 }
 
-const goesOn = ({ common, copied }: Line, theirs: Oid): boolean => (copied === null ? common : copied.parent) === theirs;
+const isFastForward = ({ common, copied }: Line, theirs: Oid): boolean => (copied === null ? common : copied.parent) === theirs;
 
 interface Brought {
   /** The newest commit's name there. */
@@ -100,7 +100,7 @@ async function tidy(other: Repository, { steps, signal }: Transfer): Promise<voi
 
 /** For reading, where it is: nothing is written. Rejects with {@link Refused}. */
 export async function openLocal(dir: string): Promise<Repository> {
-  for (const each of [dir, join(dir, ".git")]) if ((await configOf(each)) !== null) return Repository.open(each);
+  for (const each of [dir, join(dir, ".git")]) if ((await readConfig(each)) !== null) return Repository.open(each);
   throw new Refused(`${dir} is no git repository`);
 }
 
@@ -114,7 +114,7 @@ async function openOrMake(dir: string): Promise<{ readonly other: Repository; re
     });
     return { other: await Repository.create(dir), config: new Map() };
   }
-  const config = await configOf(dir);
+  const config = await readConfig(dir);
   if (config !== null) {
     await removeOld(join(dir, "objects/pack"), isLeftOver);
     await removeOld(join(dir, "objects"), (name) => name.startsWith(incoming));
@@ -137,7 +137,7 @@ async function removeOld(folder: string, isLeft: (name: string) => boolean): Pro
 }
 
 /** Null where there is no repository. Rejects with {@link Refused} on one that we can neither read nor write. */
-async function configOf(dir: string): Promise<Config | null> {
+async function readConfig(dir: string): Promise<Config | null> {
   const names = (await readdir(dir).catch(orMissing)) ?? [];
   if (!["HEAD", "objects", "refs"].every((name) => names.includes(name))) return null;
   const values = parseGitConfig((await readFile(join(dir, "config"), "utf8").catch(orMissing)) ?? "");

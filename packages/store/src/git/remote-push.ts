@@ -7,11 +7,11 @@ import { fileFolder } from "../file-folder.ts";
 import type { Oid } from "./object.ts";
 import { gather } from "./outgoing.ts";
 import { PackBuilder } from "./pack-builder.ts";
-import { type Advertisement, chosenOf, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
+import { type Advertisement, negotiate, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
 import { type Line, lineFor, type PushedBefore } from "./push-line.ts";
 import { Contested, Diverged, Refused } from "./remote-faults.ts";
 import { branch, type Repository } from "./repository.ts";
-import { firstBand as dataBand, Said } from "./side-band.ts";
+import { firstBand as dataBand, ServerMessages } from "./side-band.ts";
 import { askForRefs, callService, type HttpRemote, shown } from "./smart-http.ts";
 import type { Sent, Transfer } from "./transfer.ts";
 
@@ -52,7 +52,7 @@ export async function pushHttp(
     const builder = new PackBuilder(fileFolder(dir), "push", 0);
     const as = await gather(repository, line, builder, transfer);
     const { pack, bytes } = await builder.assemble(steps);
-    const commands = commandsOf(advertised, theirs, as, line);
+    const commands = encodeCommands(advertised, theirs, as, line);
     const whole = commands.length + bytes;
     const body = Readable.from(told(commands, createReadStream(join(dir, pack)), whole, transfer));
     await callService(remote, service, { body, length: whole }, (_, answer) => expectDone(answer, where, advertised, theirs));
@@ -69,14 +69,14 @@ export async function createRef(
   ref: string,
   { commit, pack }: { readonly commit: Oid; readonly pack: readonly Buffer[] },
 ): Promise<void> {
-  const pieces = [Buffer.from(pktLine(`${nowhere} ${commit} ${ref}\0 ${chosenOf(advertised, wanted)}`) + flush), ...pack];
+  const pieces = [Buffer.from(pktLine(`${nowhere} ${commit} ${ref}\0 ${negotiate(advertised, wanted)}`) + flush), ...pack];
   const request = { body: Readable.from(pieces), length: pieces.reduce((sum, { length }) => sum + length, 0) };
   await callService(remote, service, request, (_, answer) => expectDone(answer, shown(remote.url), advertised, null, ref));
 }
 
-function commandsOf(advertised: Advertisement, from: Oid | null, to: Oid, { cut, copied }: Line): Buffer {
+function encodeCommands(advertised: Advertisement, from: Oid | null, to: Oid, { cut, copied }: Line): Buffer {
   const shallow = cut === null || copied !== null ? "" : pktLine(`shallow ${cut}`);
-  const command = pktLine(`${from ?? nowhere} ${to} ${branch}\0 ${chosenOf(advertised, wanted)}`);
+  const command = pktLine(`${from ?? nowhere} ${to} ${branch}\0 ${negotiate(advertised, wanted)}`);
   return Buffer.from(`${shallow}${command}${flush}`);
 }
 
@@ -97,7 +97,7 @@ async function expectDone(
   theirs: Oid | null,
   ref = branch,
 ): Promise<void> {
-  const said = new Said();
+  const said = new ServerMessages();
   const lines = new PktReader(capabilities.has("side-band-64k") ? dataBand(answer, said) : answer);
   const report: string[] = [];
   for (let line = await lines.next(); line !== null && line !== undefined; line = await lines.next())
@@ -123,7 +123,7 @@ const cutOff =
 
 /** @deprecated Use `firstBand` of side-band.ts. */
 export async function* firstBand(answer: AsyncIterable<Uint8Array>, messages: string[]): AsyncIterable<Buffer> {
-  const said = new Said();
+  const said = new ServerMessages();
   try {
     yield* dataBand(answer, said);
   } finally {

@@ -176,17 +176,17 @@ async function outcome<T extends { readonly ok: true }>(
   ];
   const signal = AbortSignal.any(ends);
   try {
-    const place = placeOf(remote, { idleMs, workMs, env, signal });
+    const place = resolveRemote(remote, { idleMs, workMs, env, signal });
     return await run(place, { steps: new Steps(pace, signal), signal, onProgress });
   } catch (error) {
-    const failed = failureOf(error, signal, remote);
+    const failed = toFailure(error, signal, remote);
     return { ...failed, why: withoutSecrets(failed.why, remote.credentials) };
   }
 }
 
 type Waits = Pick<HttpRemote, "idleMs" | "workMs" | "env" | "signal">;
 
-function placeOf({ url, credentials, ca }: Remote, waits: Waits): string | HttpRemote {
+function resolveRemote({ url, credentials, ca }: Remote, waits: Waits): string | HttpRemote {
   if (isAbsolute(url)) return url;
   if (!url.startsWith("file:")) return { url: remoteUrl(url), credentials, ca: ca ?? null, ...waits };
   try {
@@ -197,7 +197,7 @@ function placeOf({ url, credentials, ca }: Remote, waits: Waits): string | HttpR
 }
 
 /** Anything that the world outside does is an answer; only a broken promise of this code is thrown on. */
-function failureOf(error: unknown, signal: AbortSignal, { url }: Remote): Failed {
+function toFailure(error: unknown, signal: AbortSignal, { url }: Remote): Failed {
   if (error instanceof Diverged) return { ok: false, kind: "diverged", why: error.message };
   if (error instanceof NoSuchCommit) return { ok: false, kind: "missing", why: error.message };
   if (error instanceof Refused || error instanceof BranchMoved || error instanceof ProtocolFault)

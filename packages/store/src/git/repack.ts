@@ -6,7 +6,7 @@
  */
 import { deflated, inflated } from "./compress.ts";
 import { applyDelta, makeDelta } from "./delta.ts";
-import { type GitObject, ObjectDamaged, oidOf, type Oid } from "./object.ts";
+import { type GitObject, ObjectDamaged, hashObject, type Oid } from "./object.ts";
 import { OidTable } from "./oid-table.ts";
 import type { PackBuilder } from "./pack-builder.ts";
 import type { PackSource, StoredEntry } from "./pack-source.ts";
@@ -111,7 +111,7 @@ export class Repack {
     }
     const at = this.placeOf(oid);
     const object = at === null ? await this.parts.repository.read(oid) : await this.readFromSource(at);
-    if (at !== null && oidOf(object) !== oid) throw new ObjectDamaged(`object ${oid} in ${at.source.name} is altered`);
+    if (at !== null && hashObject(object) !== oid) throw new ObjectDamaged(`object ${oid} in ${at.source.name} is altered`);
     this.addToCache(oid, object);
     return object;
   }

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { commitOf, ObjectDamaged, type Oid, treeOf } from "./object.ts";
+import { encodeCommit, ObjectDamaged, type Oid, encodeTree } from "./object.ts";
 import { branch, BranchMoved, NoSuchCommit, Repository } from "./repository.ts";
 import { QuickPack } from "./testing/quick-pack.ts";
 
@@ -27,9 +27,11 @@ async function put(repository: Repository, content: string, from?: Oid | null): 
   const parent = from === undefined ? await repository.head() : from;
   const writer = new QuickPack(repository.packFolder);
   const oid = writer.add({ kind: "blob", bytes: Buffer.from(content) });
-  const tree = writer.add(treeOf([{ name: "file", kind: "blob", oid }]));
+  const tree = writer.add(encodeTree([{ name: "file", kind: "blob", oid }]));
   const parents = parent === null ? [] : [parent];
-  const commit = writer.add(commitOf({ tree, parents, by: "aether <aether@localhost>", at: 1_700_000_000, message: content }));
+  const commit = writer.add(
+    encodeCommit({ tree, parents, by: "aether <aether@localhost>", at: 1_700_000_000, message: content }),
+  );
   await writer.finish();
   await repository.moveHead(parent, commit);
   return commit;

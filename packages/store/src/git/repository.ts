@@ -9,7 +9,7 @@ import { inflateSync } from "node:zlib";
 import { type FileFolder, replaceFile, wholeFile } from "../file-folder.ts";
 import { folderTree, type FolderTree } from "../folder-tree.ts";
 import { orMissing } from "../log/folder.ts";
-import { type Commit, type GitObject, ObjectDamaged, type ObjectKind, oidOf, type Oid, parseCommit } from "./object.ts";
+import { type Commit, type GitObject, ObjectDamaged, type ObjectKind, hashObject, type Oid, parseCommit } from "./object.ts";
 import { packIsWhole } from "./pack-check.ts";
 import { PackBlocks } from "./pack-blocks.ts";
 import { PackFile } from "./pack-file.ts";
@@ -303,7 +303,7 @@ export class Repository {
     const file = await wholeFile(this.tree.folder(`objects/${oid.slice(0, 2)}`), oid.slice(2)).catch(orMissing);
     if (file === undefined) return null;
     const object = parseLoose(file, oid);
-    if (oidOf(object) !== oid) throw new ObjectDamaged(`object ${oid} is altered`);
+    if (hashObject(object) !== oid) throw new ObjectDamaged(`object ${oid} is altered`);
     return object;
   }
 }

@@ -3,17 +3,17 @@ import { PktReader, ProtocolFault } from "./pkt-line.ts";
 import { Refused } from "./remote-faults.ts";
 
 /** Of what a server says to people. */
-const saidBytes = 2_000;
+const messageBytesMax = 2_000;
 
 /** What the server's hooks say: the end of it, for there the reason stands. */
-export class Said {
+export class ServerMessages {
   private readonly parts: Buffer[] = [];
   private bytes = 0;
 
   add(part: Buffer): void {
     this.parts.push(part);
     this.bytes += part.length;
-    for (let [first] = this.parts; first !== undefined && this.bytes - first.length >= saidBytes; [first] = this.parts) {
+    for (let [first] = this.parts; first !== undefined && this.bytes - first.length >= messageBytesMax; [first] = this.parts) {
       this.parts.shift();
       this.bytes -= first.length;
     }
@@ -22,7 +22,7 @@ export class Said {
   /** In one line; what a terminal would have written over is left out. */
   get text(): string {
     const lines = Buffer.concat(this.parts)
-      .subarray(-saidBytes)
+      .subarray(-messageBytesMax)
       .toString()
       .split("\n")
       .map((line) => line.trimEnd().split("\r").at(-1) ?? "");
@@ -31,7 +31,7 @@ export class Said {
 }
 
 /** What comes in the first band. Rejects with {@link Refused} when the server gives up, and with ProtocolFault. */
-export async function* firstBand(answer: AsyncIterable<Uint8Array>, said: Said): AsyncIterable<Buffer> {
+export async function* firstBand(answer: AsyncIterable<Uint8Array>, said: ServerMessages): AsyncIterable<Buffer> {
   const lines = new PktReader(answer);
   for (let line = await lines.next(); line !== null && line !== undefined; line = await lines.next()) {
     const band = line[0];
@@ -43,7 +43,7 @@ export async function* firstBand(answer: AsyncIterable<Uint8Array>, said: Said):
   }
 }
 
-function gaveUp(last: Buffer, { text }: Said): string {
-  const words = last.toString().slice(0, saidBytes).trim();
+function gaveUp(last: Buffer, { text }: ServerMessages): string {
+  const words = last.toString().slice(0, messageBytesMax).trim();
   return `the remote gives up: ${words}${text === "" ? "" : ` (${text})`}`;
 }

@@ -1,5 +1,5 @@
 /** Which files and folders of one tree stand in another one at the same path, and are different there. */
-import { entriesOf, type GitObject, type Oid } from "./object.ts";
+import { parseTree, type GitObject, type Oid } from "./object.ts";
 
 export interface Successor {
   readonly older: Oid;
@@ -12,8 +12,8 @@ export async function* successors(read: (oid: Oid) => Promise<GitObject>, older:
   const waiting: Successor[] = [{ older, newer }];
   for (let pair = waiting.pop(); pair !== undefined; pair = waiting.pop()) {
     yield pair;
-    const before = new Map(entriesOf(await read(pair.older)).map((entry) => [entry.name, entry]));
-    for (const { name, kind, oid } of entriesOf(await read(pair.newer))) {
+    const before = new Map(parseTree(await read(pair.older)).map((entry) => [entry.name, entry]));
+    for (const { name, kind, oid } of parseTree(await read(pair.newer))) {
       const was = before.get(name);
       if (was === undefined || was.kind !== kind || was.oid === oid) continue;
       if (kind === "tree") waiting.push({ older: was.oid, newer: oid });
@@ -33,9 +33,9 @@ export async function* added(
   yield newer;
   const waiting: { readonly older: Oid | null; readonly newer: Oid }[] = [{ older, newer }];
   for (let pair = waiting.pop(); pair !== undefined; pair = waiting.pop()) {
-    const entries = pair.older === null ? [] : entriesOf(await read(pair.older));
+    const entries = pair.older === null ? [] : parseTree(await read(pair.older));
     const before = new Map(entries.map((entry) => [entry.name, entry]));
-    for (const { name, kind, oid } of entriesOf(await read(pair.newer))) {
+    for (const { name, kind, oid } of parseTree(await read(pair.newer))) {
       const was = before.get(name);
       if (was?.oid === oid || seen(oid)) continue;
       yield oid;

@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import type { Entry } from "@aether/raft/internal/types";
 import { blockEnd, blockPayloadMax, chainWithin, decodeEntries, encodeBlock, readHead } from "./block.ts";
-import { blockKey, blockOf } from "./keys.ts";
+import { blockKey, parseBlockKey } from "./keys.ts";
 import { entriesAfter } from "./testing/batches.ts";
 import { TermTable } from "./terms.ts";
 
@@ -74,14 +74,14 @@ describe("a block", () => {
 describe("a block's key", () => {
   it("sorts by index and reads back", () => {
     const indexes = [1, 255, 256, 2 ** 32 - 1, 2 ** 32, 2 ** 40, 2 ** 53 - 1];
-    expect(indexes.map((index) => blockOf(blockKey(index)))).toEqual(indexes);
+    expect(indexes.map((index) => parseBlockKey(blockKey(index)))).toEqual(indexes);
     expect(indexes.map(blockKey).toSorted((a, b) => a.compare(b))).toEqual(indexes.map(blockKey));
   });
 
   it("refuses keys that no program writes", () => {
-    expect(blockOf(Buffer.from([1, 0xff, 0, 0, 0, 0, 0, 0, 1]))).toBeUndefined();
-    expect(blockOf(Buffer.from([2, 0, 0, 0, 0, 0, 0, 0, 1]))).toBeUndefined();
-    expect(blockOf(Buffer.from([1, 0, 1]))).toBeUndefined();
+    expect(parseBlockKey(Buffer.from([1, 0xff, 0, 0, 0, 0, 0, 0, 1]))).toBeUndefined();
+    expect(parseBlockKey(Buffer.from([2, 0, 0, 0, 0, 0, 0, 0, 1]))).toBeUndefined();
+    expect(parseBlockKey(Buffer.from([1, 0, 1]))).toBeUndefined();
   });
 });
 

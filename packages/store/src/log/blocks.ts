@@ -125,7 +125,7 @@ export class Blocks implements LogView {
     this.#bytes += value.length;
     this.#heldBlocks++;
     this.#heldBytes += value.length;
-    while (this.#heldBytes > this.#cacheBytes && this.#heldBlocks > 1) this.#release();
+    while (this.#heldBytes > this.#cacheBytes && this.#heldBlocks > 1) this.#evictOldest();
   }
 
   /**
@@ -158,7 +158,7 @@ export class Blocks implements LogView {
     let gone = 0;
     while (gone < this.#known.length && (this.#known[gone] as Known).last <= index) gone++;
     const keys = this.#known.slice(0, gone).map((known) => blockKey(known.first));
-    while (this.#heldBlocks > this.#known.length - gone) this.#release();
+    while (this.#heldBlocks > this.#known.length - gone) this.#evictOldest();
     for (let at = 0; at < gone; at++) this.#bytes -= (this.#known[at] as Known).bytes;
     this.#known.splice(0, gone);
     this.#terms.cutBefore(index);
@@ -197,7 +197,7 @@ export class Blocks implements LogView {
   }
 
   /** Lets go of the oldest held block's bytes; it stays readable from disk. */
-  #release(): void {
+  #evictOldest(): void {
     const oldest = this.#known[this.#known.length - this.#heldBlocks] as Known;
     oldest.held = null;
     oldest.entries = null;

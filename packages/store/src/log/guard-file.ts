@@ -4,7 +4,7 @@ import { type GuardFile, guardSlotBytes } from "./ports.ts";
 
 /** Opens the guard file of a formatted folder. Rejects when it is not there. */
 export async function openGuardFile(path: string): Promise<GuardFile> {
-  return fileOf(await open(path, "r+"));
+  return wrapHandle(await open(path, "r+"));
 }
 
 /** Makes the guard file with both slots preallocated and zero, over an older one if need be. */
@@ -12,10 +12,10 @@ export async function createGuardFile(path: string): Promise<GuardFile> {
   const handle = await open(path, "w+");
   await handle.write(Buffer.alloc(2 * guardSlotBytes), 0, 2 * guardSlotBytes, 0);
   await handle.sync();
-  return fileOf(handle);
+  return wrapHandle(handle);
 }
 
-const fileOf = (handle: FileHandle): GuardFile => ({
+const wrapHandle = (handle: FileHandle): GuardFile => ({
   async read(slot) {
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(guardSlotBytes), 0, guardSlotBytes, slot * guardSlotBytes);
     return buffer.subarray(0, bytesRead);

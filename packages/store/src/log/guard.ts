@@ -111,7 +111,7 @@ export class GuardWriter {
   follow(last: Index, now: () => Guard | null): void {
     const due = this.#writtenAt + this.#pace.everyMs - this.#clock.now();
     const far = last - this.#newest.last.index >= this.#pace.everyEntries;
-    if (!this.#busy && (due <= 0 || far)) this.#writeAside(now());
+    if (!this.#busy && (due <= 0 || far)) this.#writeInBackground(now());
     else this.#cancelTimer ??= this.#clock.after(Math.max(due, 1), () => this.#onTimer(now));
   }
 
@@ -132,10 +132,10 @@ export class GuardWriter {
   #onTimer(now: () => Guard | null): void {
     this.#cancelTimer = null;
     if (this.#busy) this.#cancelTimer = this.#clock.after(this.#pace.everyMs, () => this.#onTimer(now));
-    else this.#writeAside(now());
+    else this.#writeInBackground(now());
   }
 
-  #writeAside(guard: Guard | null): void {
+  #writeInBackground(guard: Guard | null): void {
     if (guard === null || guard.last.index <= this.#newest.last.index) return;
     // A failure is told through onFailed, and every later write rejects with it.
     this.write(guard).catch(() => undefined);

@@ -6,7 +6,7 @@ import type { LogStorage, SnapMeta, SnapshotStore } from "@aether/raft/internal/
 import { openSnapshots, readRows } from "../snapshots.ts";
 import { openGuardFile } from "./guard-file.ts";
 import type { FolderIdentity } from "./keys.ts";
-import { openLevel } from "./level.ts";
+import { openLevelDb } from "./level-db.ts";
 import { formatLog, openLog } from "./open.ts";
 import type { KeyValue } from "./ports.ts";
 import { startLog } from "./start.ts";
@@ -67,7 +67,7 @@ describe("a snapshot that is received and installed", () => {
       expect([step, found]).toEqual([step, { log, snap: installed ? 300 : 0, usable: true }]);
     };
     // The log's own database, with a crash looked at just before and just after its one write.
-    const real = await openLevel(join(dir, "log"), { create: false });
+    const real = await openLevelDb(join(dir, "log"), { create: false });
     let watch = false;
     const watched: KeyValue = {
       ...real,

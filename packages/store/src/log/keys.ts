@@ -29,7 +29,7 @@ export function blockKey(first: Index): Buffer {
 }
 
 /** The first index that a block's key names; undefined for any other key. */
-export function blockOf(key: Uint8Array): Index | undefined {
+export function parseBlockKey(key: Uint8Array): Index | undefined {
   if (key.length !== 9 || key[0] !== blockPrefix) return undefined;
   const bytes = asBuffer(key);
   return bytes.readUInt32BE(1) > 0x1fffff ? undefined : takeInteger(bytes, 1);

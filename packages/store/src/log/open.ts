@@ -18,7 +18,7 @@ import {
 import { createGuardFile, openGuardFile } from "./guard-file.ts";
 import { readGuard } from "./guard.ts";
 import type { FolderIdentity } from "./keys.ts";
-import { type FolderLock, lockFolder, openLevel } from "./level.ts";
+import { type FolderLock, lockFolder, openLevelDb } from "./level-db.ts";
 import { inspectDatabase } from "./leveldb/inspect.ts";
 import { isFirstGuard, isFirstLog, type LogPorts, type Opened, startLog, type StartOptions, writeFirstLog } from "./start.ts";
 import type { Foreign, Lost } from "./verify.ts";
@@ -61,7 +61,7 @@ export async function formatLog(
 async function writeFolder(dir: string, identity: FolderIdentity, firstVoters: readonly NodeId[] | null): Promise<string | null> {
   if (!(await fitsFirstGuard(guardPath(dir), identity, firstVoters))) return "the guard of an older log";
   if (!(await isUsable(logFolder(dir)))) return "a damaged log without the identity.json that belongs to it";
-  const keyValue = await openLevel(logFolder(dir), { create: true });
+  const keyValue = await openLevelDb(logFolder(dir), { create: true });
   try {
     if (!(await isFirstLog(keyValue, identity, firstVoters))) return "a log without the identity.json that belongs to it";
     const guard = await createGuardFile(guardPath(dir));
@@ -189,7 +189,7 @@ async function openDatabase(folder: string): Promise<Pick<OpenPorts, "keyValue" 
   const files = await inspectDatabase(folder).catch(orUnreadable);
   if ("v" in files) return files;
   if (files.state === "damaged") return { ...unreadable(`a file of the log database is altered: ${files.detail}`), why: "crc" };
-  const keyValue = await openLevel(folder, { create: false }).catch(orUnreadable);
+  const keyValue = await openLevelDb(folder, { create: false }).catch(orUnreadable);
   return "v" in keyValue ? keyValue : { keyValue, torn: files.state === "torn" };
 }
 

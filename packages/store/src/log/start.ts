@@ -63,7 +63,7 @@ export async function startLog(ports: LogPorts, identity: FolderIdentity, option
   let log: DurableLog | null = null;
   const slot = await readGuard(ports.guard);
   const found = await verifyLog(ports.keyValue, identity, { cacheBytes, onDamage: (error) => log?.fail(error) });
-  const refusal = found.v === "found" ? judge(found, slot, owner, floor) : found;
+  const refusal = found.v === "found" ? checkAgainstGuard(found, slot, owner, floor) : found;
   if (found.v !== "found" || slot === undefined || refusal !== null) {
     await closePorts(ports);
     return { verdict: withFloor(refusal as Lost | Foreign, slot) };
@@ -87,7 +87,7 @@ async function closePorts({ guard, keyValue }: LogPorts): Promise<void> {
   await keyValue.close().catch(() => undefined);
 }
 
-function judge(found: Found, slot: Slot | undefined, owner: number, floor: Index): Lost | Foreign | null {
+function checkAgainstGuard(found: Found, slot: Slot | undefined, owner: number, floor: Index): Lost | Foreign | null {
   const { index } = found.blocks.last();
   if (slot === undefined) {
     return {

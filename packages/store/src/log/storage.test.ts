@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Broken } from "@aether/raft/internal/errors";
 import type { AppendBatch, EntryId, LogStorage } from "@aether/raft/internal/types";
 import { LogFailed } from "./errors.ts";
-import { blockOf, noSnapshot } from "./keys.ts";
+import { parseBlockKey, noSnapshot } from "./keys.ts";
 import { startLog } from "./start.ts";
 import { deletesPerWrite } from "./storage.ts";
 import { batchOf, entriesAfter, hardState, shown } from "./testing/batches.ts";
@@ -59,7 +59,7 @@ describe("the log", () => {
     }
     const before = log.stats();
     await log.append(group);
-    const blocks = [...disk.values.keys()].filter((key) => blockOf(Buffer.from(key, "hex")) !== undefined);
+    const blocks = [...disk.values.keys()].filter((key) => parseBlockKey(Buffer.from(key, "hex")) !== undefined);
     expect(blocks).toHaveLength(1);
     expect(log.stats().syncs - before.syncs).toBe(1);
     expect(log.stats().bytes).toBe((disk.values.get(blocks[0] as string) as Uint8Array).length);
@@ -69,7 +69,9 @@ describe("the log", () => {
     const disk = await freshDisk();
     const log = await open(disk);
     await log.append([batchOf({ prev: zero, entries: entriesAfter(zero, [1, 1, 1, 1, 1], 100_000), hard: hardState(1) })]);
-    const keys = [...disk.values.keys()].map((key) => blockOf(Buffer.from(key, "hex"))).filter((first) => first !== undefined);
+    const keys = [...disk.values.keys()]
+      .map((key) => parseBlockKey(Buffer.from(key, "hex")))
+      .filter((first) => first !== undefined);
     expect(keys).toEqual([1, 3, 5]);
   });
 

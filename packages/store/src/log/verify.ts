@@ -9,7 +9,7 @@ import type { LogDamaged } from "./errors.ts";
 import type { Guard } from "./guard.ts";
 import {
   blockKey,
-  blockOf,
+  parseBlockKey,
   decodeFloor,
   decodeFormat,
   decodeHard,
@@ -150,7 +150,7 @@ class Reader {
 
   #takeBlock(records: Records, key: Uint8Array, value: Uint8Array): void {
     const { floor, blocks } = records;
-    const first = blockOf(key);
+    const first = parseBlockKey(key);
     if (first === undefined) return lost("crc", "the log database holds a key that no program writes");
     const block = readHead(value);
     if ("fault" in block) {
@@ -172,11 +172,11 @@ class Reader {
     if (this.#joined) checkNext(blocks, block);
     else checkJoint(floor, block);
     this.#joined = true;
-    blocks.add(block, entriesOf(block));
+    blocks.add(block, decodeBlock(block));
   }
 }
 
-function entriesOf(block: Block): ReturnType<typeof decodeEntries> {
+function decodeBlock(block: Block): ReturnType<typeof decodeEntries> {
   try {
     return decodeEntries(block);
   } catch (error) {
@@ -193,7 +193,7 @@ function checkJoint(floor: Floor, block: Block): void {
     lost("hole", `entries ${index + 1} to ${head.first - 1} are gone: the log begins with entry ${head.first}`);
   const before = index - head.first + 1;
   const chain = before === 0 ? head.seed : chainWithin(block, before);
-  const termThere = before === 0 ? head.prevTerm : entriesOf(block)[before - 1]?.term;
+  const termThere = before === 0 ? head.prevTerm : decodeBlock(block)[before - 1]?.term;
   if (chain !== floor.chain || termThere !== term) lost("chain", `the log does not follow its compaction point, entry ${index}`);
 }
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { setAside } from "../events/open.ts";
-import { openLevelState } from "../events/state-db.ts";
+import { openLevelDbState } from "../events/state-db.ts";
 import { inspectFolder } from "../log/folder.ts";
 import type { FolderIdentity } from "../log/keys.ts";
 import { openLogPorts } from "../log/open.ts";
@@ -11,7 +11,7 @@ import type { CopiedDisk } from "./recover.ts";
 export async function copiedFolder(dir: string, from: FolderIdentity): Promise<CopiedDisk> {
   return {
     openLog: async () => openLogPorts(dir, from, await inspectFolder(dir)),
-    state: { open: openLevelState, setAside },
+    state: { open: openLevelDbState, setAside },
     stateDir: join(dir, "state"),
     snapshots: await openSnapshots(join(dir, "snap")),
   };

@@ -124,7 +124,7 @@ export async function recoverDisk(
     return state;
   }
   try {
-    return await goOn({ disk, request, storage, boot: verdict.boot, verdict: verdict.v, opened: state, timing });
+    return await resumeRecovery({ disk, request, storage, boot: verdict.boot, verdict: verdict.v, opened: state, timing });
   } finally {
     await storage.close();
     await state.disk.db.close();
@@ -156,7 +156,7 @@ async function openOldState(
   return { unusable: "damaged", why: `its rows are of entry ${index}, but its log ends at ${last.index}`, hint: otherDisk };
 }
 
-interface Going {
+interface Resumption {
   readonly disk: CopiedDisk;
   readonly request: RecoverRequest;
   readonly storage: LogStorage;
@@ -166,7 +166,7 @@ interface Going {
   readonly timing: RecoverTiming | undefined;
 }
 
-async function goOn(g: Going): Promise<Recovered | Unusable> {
+async function resumeRecovery(g: Resumption): Promise<Recovered | Unusable> {
   const { disk, request, storage, boot, opened } = g;
   const { state } = opened;
   // What the state or a snapshot holds was committed, though the log's own record of it may trail.
@@ -209,7 +209,7 @@ async function applyRest({ state, disk }: OpenedState, log: LogView): Promise<vo
   }
 }
 
-function describe(g: Going, id: NodeId, committed: Index, chain: string): Omit<Recovered, "last"> {
+function describe(g: Resumption, id: NodeId, committed: Index, chain: string): Omit<Recovered, "last"> {
   const { request, storage, verdict, opened } = g;
   const { rows, membership, applied, at } = opened.state;
   const nodes = allMembers(rows);
@@ -238,7 +238,7 @@ function describe(g: Going, id: NodeId, committed: Index, chain: string): Omit<R
 }
 
 /** The new owner's log: what was there, and the closing entries, committed because there is nobody else to ask. */
-async function closeLog({ disk, timing }: Going, owner: FolderIdentity, { entries }: Closing, term: Term): Promise<void> {
+async function closeLog({ disk, timing }: Resumption, owner: FolderIdentity, { entries }: Closing, term: Term): Promise<void> {
   const old = await reopened(disk);
   await readdressLog(old, owner);
   await old.guard.close();

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { expect, it } from "vitest";
-import { makeJoins } from "@aether/node/internal/cluster/enrolment/joins";
-import { enrol } from "@aether/node/internal/cluster/enrolment/provisioner";
+import { makeJoins } from "@aether/node/internal/cluster/enrollment/joins";
+import { enroll } from "@aether/node/internal/cluster/enrollment/provisioner";
 import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import { openMachineRoom } from "@aether/node/internal/testing/machine-room";
 import { bundleFiles } from "./bundle-files.ts";
@@ -36,9 +36,9 @@ it("the bundle makes a node of a machine that has nothing of ours", async () => 
     const address = `${room.boot({ id: "srv-1", name: "prod-n1", userData: reveal(userData) })}:${nodePort}`;
     const identity = joins.identityOf({ node: "n1", member: 1, advertise: address, seeds: [] });
     const provisioner = { address, joinFile: joins.joinFileOf({ node: "n1", attempt: 1 }), identity, withinMs: 60_000 };
-    expect(await enrol(provisioner)).toBe("enrolled");
+    expect(await enroll(provisioner)).toBe("enrolled");
     // Only the daemon itself, its native modules loaded, answers with the certificate that it was given.
-    expect(await enrol(provisioner)).toBe("already");
+    expect(await enroll(provisioner)).toBe("already");
     const machine = room.machines.get("srv-1");
     const log = readFileSync(machine?.logFile ?? "", "utf8");
     expect(log).toContain("listening");

@@ -10,7 +10,7 @@ import { bundleFiles, type BundleParts } from "./bundle-files.ts";
 import { writeTarball } from "./tarball.ts";
 
 /** A good part of what 9 would give, in a third of its time. */
-const levelDefault = 6;
+const compressionLevelDefault = 6;
 
 export const run: Run = async (call, shell) => {
   const file = resolve(call.arg("file"));
@@ -29,7 +29,10 @@ export const run: Run = async (call, shell) => {
 };
 
 /** Writes the bundle of this installation. `node`: the version of the Node in it. */
-export async function makeBundle(file: string, level = levelDefault): Promise<{ bytes: number; sha256: string; node: string }> {
+export async function makeBundle(
+  file: string,
+  level = compressionLevelDefault,
+): Promise<{ bytes: number; sha256: string; node: string }> {
   const parts = ownBundleParts();
   const made = await writeTarball(file, bundleFiles(parts), level).catch((error: Error) => {
     const hint = "is the folder there, with space on its disk? A missing module comes with: npm install --include=optional";

@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { sha256Of } from "@aether/node/internal/cluster/upgrade/archive";
+import { hashFile } from "@aether/node/internal/cluster/upgrade/archive";
 import { makeBundle } from "./bundle.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { unreadable } from "../terminal/text-file.ts";
@@ -13,21 +13,21 @@ interface BundleFile {
 }
 
 /** It is sent once and not kept, so packing fast counts for more than packing small. */
-const level = 1;
+const compressionLevel = 1;
 let own: Promise<BundleFile> | null = null;
 
 /** The file that the host's entry names, or one of this installation, which is made once for a command. */
-export const bundleOf = ({ bundle }: Host, folder: ClusterFolder): Promise<BundleFile> =>
+export const prepareBundle = ({ bundle }: Host, folder: ClusterFolder): Promise<BundleFile> =>
   bundle === null ? (own ??= pack(join(folder.root, "hosts-bundle.tar.gz"))) : digest(bundle);
 
 async function pack(path: string): Promise<BundleFile> {
   process.once("exit", () => rmSync(path, { force: true }));
-  return { path, sha256: (await makeBundle(path, level)).sha256 };
+  return { path, sha256: (await makeBundle(path, compressionLevel)).sha256 };
 }
 
 async function digest(path: string): Promise<BundleFile> {
   try {
-    return { path, sha256: await sha256Of(path) };
+    return { path, sha256: await hashFile(path) };
   } catch (error) {
     throw unreadable(`the bundle ${path}`, error);
   }

@@ -27,7 +27,7 @@ export async function writeTarball(
   files: readonly ArchiveFile[],
   level: number,
 ): Promise<{ readonly bytes: number; readonly sha256: string }> {
-  const draft = `${path}.part`;
+  const temporary = `${path}.part`;
   const digest = createHash("sha256");
   let bytes = 0;
   const count = new Transform({
@@ -39,12 +39,12 @@ export async function writeTarball(
   });
   const sorted = files.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   try {
-    await pipeline(Readable.from(archive(sorted)), createGzip({ level }), count, createWriteStream(draft));
+    await pipeline(Readable.from(archive(sorted)), createGzip({ level }), count, createWriteStream(temporary));
   } catch (error) {
-    await rm(draft, { force: true });
+    await rm(temporary, { force: true });
     throw error;
   }
-  await rename(draft, path);
+  await rename(temporary, path);
   return { bytes, sha256: digest.digest("hex") };
 }
 

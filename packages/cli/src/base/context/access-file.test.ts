@@ -1,6 +1,6 @@
 import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { describe, expect, it } from "vitest";
-import { textOf } from "../terminal/text-file.ts";
+import { decodeOrFail } from "../terminal/text-file.ts";
 import { decodeAccess, parseAccess, renderAccess } from "./access-file.ts";
 
 const ca = await deriveCa("secret", "prod");
@@ -9,7 +9,8 @@ const access = { endpoints: ["10.0.0.1:7400", "[::1]:7400"], ca: ca.certificate,
 const text = renderAccess(access);
 const member = await ca.issue({ ...request, role: "member" });
 const otherCa = (await deriveCa("another", "prod")).certificate;
-const read = (file: string | Buffer) => parseAccess(textOf(Buffer.from(file), "f", { what: "", decode: decodeAccess }), "f");
+const read = (file: string | Buffer) =>
+  parseAccess(decodeOrFail(Buffer.from(file), "f", { what: "", decode: decodeAccess }), "f");
 
 describe("an access file", () => {
   it.each([

@@ -6,7 +6,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
 import { decodeText, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { certificateOf, personOf, type Person } from "../pki/person.ts";
+import { certificateOf, parsePerson, type Person } from "../pki/person.ts";
 import { exit, Failure, usage } from "../terminal/failure.ts";
 import { faultText } from "../terminal/machine-fault.ts";
 import type { Shell } from "../terminal/shell.ts";
@@ -52,12 +52,12 @@ export function decodeAccess(bytes: Uint8Array): DecodedText {
 export function parseAccess(text: string, source: string): ParsedAccess {
   const wrong = (why: string) =>
     usage(`${source} ${why}`, "use the whole file that aether operator add wrote; send it as an attachment");
-  const [certificates, keys] = [blocksOf(text, "CERTIFICATE").map(certificateOf), blocksOf(text, "PRIVATE\\s+KEY")];
+  const [certificates, keys] = [parsePemBlocks(text, "CERTIFICATE").map(certificateOf), parsePemBlocks(text, "PRIVATE\\s+KEY")];
   if (certificates.length === 0) throw wrong("is no access file: it holds no certificate");
   if (certificates.includes(null)) throw wrong("is damaged: a certificate in it cannot be read");
   if (keys.length > 1) throw wrong(`holds ${keys.length} private keys, not one`);
   const cas = certificates.flatMap((one) => (one?.ca === true ? [one] : []));
-  const person = personOf(certificates.find((one) => one?.ca === false)?.toString() ?? "");
+  const person = parsePerson(certificates.find((one) => one?.ca === false)?.toString() ?? "");
   if (person === null) throw wrong("holds no certificate of an operator or viewer");
   const ca = cas.find((one) => isSigned(person.certificate, one)) ?? cas[0];
   if (ca === undefined) throw wrong("is incomplete: the certificate of the CA is missing");
@@ -65,7 +65,7 @@ export function parseAccess(text: string, source: string): ParsedAccess {
   const cluster = /^O=(.*)$/m.exec(ca.subject)?.[1] ?? "";
   if (!clusterName.pattern.test(cluster) || !isSigned(person.certificate, ca))
     throw wrong("is damaged: its signatures do not hold");
-  const key = keyOf(keys[0]);
+  const key = toPrivateKeyPem(keys[0]);
   if (!isKeyOf(person.certificate, key)) throw wrong("is damaged: the private key is not that of the certificate");
   const endpoints = [...new Set([...text.matchAll(/\bendpoint:[\s>]*([^\s<]+)/gi)].map(([, endpoint = ""]) => endpoint))];
   const bad = endpoints.find((endpoint) => parseAddress(endpoint) === null);
@@ -74,7 +74,7 @@ export function parseAccess(text: string, source: string): ParsedAccess {
 }
 
 /** The bytes of each block, once: a reply may quote the file again. */
-function blocksOf(text: string, label: string): readonly Buffer[] {
+function parsePemBlocks(text: string, label: string): readonly Buffer[] {
   const blocks = text.matchAll(new RegExp(`-----BEGIN\\s+${label}-----([^-]*)-----END\\s+${label}-----`, "g"));
   const bodies = [...blocks].map(([, body = ""]) => body.replace(/[^A-Za-z0-9+/=]/g, ""));
   return [...new Set(bodies)].map((body) => Buffer.from(body, "base64"));
@@ -89,7 +89,7 @@ function isSigned(certificate: X509Certificate, ca: X509Certificate): boolean {
 }
 
 /** PEM, or "" when it is no key. */
-function keyOf(der: Buffer): string {
+function toPrivateKeyPem(der: Buffer): string {
   try {
     return createPrivateKey({ key: der, format: "der", type: "pkcs8" }).export({ type: "pkcs8", format: "pem" }).toString();
   } catch {

@@ -20,11 +20,11 @@ export interface Connection {
 
 /** Opens what the command line means. A missing, unreadable or expired certificate is found here. */
 export async function connect(call: Invocation, shell: Shell): Promise<Connection> {
-  return connectContext(await contextOf(call, shell));
+  return connectContext(await resolveContext(call, shell));
 }
 
 /** The context that the command line means, with --endpoint in place of its own endpoints, and its certificate renewed if that is due. */
-export async function contextOf(call: Invocation, shell: Shell): Promise<Context> {
+export async function resolveContext(call: Invocation, shell: Shell): Promise<Context> {
   const saved = chooseContext(await readContexts(shell.home), call.text("context"), shell.env["AETHER_CONTEXT"]);
   const endpoint = givenEndpoint(call);
   const context = endpoint === undefined ? saved : { ...saved, endpoints: [endpoint] };

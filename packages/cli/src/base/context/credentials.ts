@@ -3,8 +3,8 @@ import { addLine, loginIdOf } from "@aether/core/internal/kernel/person";
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
-import { certificateOf, personOf, readPerson, type Person } from "../pki/person.ts";
+import { isValidAt, checkValidity } from "@aether/node/internal/base/pki/validity";
+import { certificateOf, parsePerson, readPerson, type Person } from "../pki/person.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { momentText } from "../terminal/moment.ts";
 import type { Context } from "./contexts.ts";
@@ -25,7 +25,7 @@ export async function readCredentials(context: Context): Promise<Credentials> {
   if (!existsSync(context.key) && loginIdOf((await readPerson(context.certificate))?.name ?? "") !== undefined)
     throw new NoAccess(`you are logged out of ${context.name}`, "run aether login");
   const [ca, certificate, key] = [await read(context.ca), await read(context.certificate), await read(context.key)];
-  const [root, own, person] = [certificateOf(ca), certificateOf(certificate), personOf(certificate)];
+  const [root, own, person] = [certificateOf(ca), certificateOf(certificate), parsePerson(certificate)];
   if (root === null || own === null) throw damaged(root === null ? context.ca : context.certificate, "a certificate");
   if (!isKeyOf(own, key)) throw damaged(context.key, "the key of its certificate");
   const check = (): void => (person === null ? undefined : checkDates(person, root, Date.now()));
@@ -72,7 +72,7 @@ export function checkDates(person: Person, ca: X509Certificate, now: number): vo
     throw new NoAccess(`the cluster's CA is valid from ${life}, and ${clock}`, "set the clock");
   }
   const { name, until, certificate } = person;
-  const validity = validityOf(certificate, now);
+  const validity = checkValidity(certificate, now);
   if (validity === "expired")
     throw new NoAccess(`the certificate of ${name} expired at ${momentText(until)} UTC`, cureFor(person));
   if (validity !== "notYet") return;

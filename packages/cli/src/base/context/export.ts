@@ -1,17 +1,17 @@
-import { personOf } from "../pki/person.ts";
+import { parsePerson } from "../pki/person.ts";
 import type { Run } from "../terminal/command.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { printResult } from "../terminal/result.ts";
 import { homePath } from "../terminal/text-file.ts";
 import { importHint, writeAccess } from "./access-file.ts";
-import { contextOf } from "./connection.ts";
+import { resolveContext } from "./connection.ts";
 import { readCredentials } from "./credentials.ts";
 
 /** `aether context export`. */
 export const run: Run = async (call, shell) => {
-  const context = await contextOf(call, shell);
+  const context = await resolveContext(call, shell);
   const credentials = await readCredentials(context);
-  const person = personOf(credentials.certificate);
+  const person = parsePerson(credentials.certificate);
   if (person === null)
     throw new Failure(
       exit.rejected,

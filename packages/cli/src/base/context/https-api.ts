@@ -52,13 +52,13 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
     call: async <A>(method: Method, path: string, options = {}) => {
       const answer = await callUntilTaken(client, method, path, options);
       await following;
-      if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem, credentials);
+      if (!answer.ok) throw toFailure(answer.rejection, "reason" in answer.problem, credentials);
       return answer.body as A;
     },
     bytes: async (path, options) => {
       const answer = await client.bytes(path, options);
       await following;
-      if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem, credentials);
+      if (!answer.ok) throw toFailure(answer.rejection, "reason" in answer.problem, credentials);
       return answer.bytes;
     },
     lines: async ({ onLine, ...call }) => {
@@ -66,7 +66,7 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
       await following;
       if (ended === null) return;
       credentials.check?.();
-      throw failureOf(ended, ended.reason !== "not_ready", credentials);
+      throw toFailure(ended, ended.reason !== "not_ready", credentials);
     },
     close: () => client.close(),
   };
@@ -93,7 +93,7 @@ const isTransient = ({ reason }: Rejection, method: Method): boolean =>
   reason === "overloaded" || (reason === "no_leader" && method !== "GET");
 
 /** When no server has said anything, the hint is what an operator can do about that. */
-function failureOf(rejection: Rejection, fromServer: boolean, { refusedHint }: Credentials): Failure {
+function toFailure(rejection: Rejection, fromServer: boolean, { refusedHint }: Credentials): Failure {
   if (fromServer)
     return rejection.reason === "unauthenticated" ? new NoAccess(rejection.message, rejection.hint) : refused(rejection);
   if (isOutOfDate(rejection.message)) return refused({ ...rejection, hint: outOfDateHint });

@@ -34,12 +34,14 @@ export function changeLines<A extends object>(
   isJson: boolean,
 ): string {
   const idOf = (one: A) => cellsOf(one)[0];
-  const textOf = (one: A): string => (isJson ? JSON.stringify(one) : cellsOf(one).join("  "));
+  const formatItem = (one: A): string => (isJson ? JSON.stringify(one) : cellsOf(one).join("  "));
   const line = (change: string, one: A): string =>
-    isJson ? `${JSON.stringify({ ...one, change })}\n` : `${momentText(Date.now())}  ${change.padEnd(7)}  ${textOf(one)}\n`;
-  const [old, ids] = [new Map(before.map((one) => [idOf(one), textOf(one)])), new Set(now.map(idOf))];
+    isJson ? `${JSON.stringify({ ...one, change })}\n` : `${momentText(Date.now())}  ${change.padEnd(7)}  ${formatItem(one)}\n`;
+  const [old, ids] = [new Map(before.map((one) => [idOf(one), formatItem(one)])), new Set(now.map(idOf))];
   return [
-    ...now.filter((one) => old.get(idOf(one)) !== textOf(one)).map((one) => line(old.has(idOf(one)) ? "changed" : "added", one)),
+    ...now
+      .filter((one) => old.get(idOf(one)) !== formatItem(one))
+      .map((one) => line(old.has(idOf(one)) ? "changed" : "added", one)),
     ...before.filter((one) => !ids.has(idOf(one))).map((one) => line("removed", one)),
   ].join("");
 }

@@ -4,8 +4,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
-import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
-import { personOf, readPerson, type Person } from "../pki/person.ts";
+import { isValidAt, checkValidity } from "@aether/node/internal/base/pki/validity";
+import { parsePerson, readPerson, type Person } from "../pki/person.ts";
 import { Failure } from "../terminal/failure.ts";
 import { faultText } from "../terminal/machine-fault.ts";
 import { momentText } from "../terminal/moment.ts";
@@ -66,7 +66,7 @@ export async function recordCertificates(api: Api, people: readonly Person[], ti
 async function signHere(context: Context, shell: Here): Promise<void> {
   const folder = clusterFolder(shell.home, context.cluster.name);
   const people = await bootstrapPeople(context, shell.home);
-  const due = people.filter(({ certificate }) => validityOf(certificate, Date.now()) !== "sound");
+  const due = people.filter(({ certificate }) => checkValidity(certificate, Date.now()) !== "sound");
   const lacksKey = people.length > 0 && existsSync(folder.registry) && !existsSync(join(folder.pki, "ca.key"));
   if (due.length === 0 && !lacksKey) return;
   const { localAuthority } = await import("../pki/local-authority.ts");
@@ -80,16 +80,16 @@ async function askMember(context: Context, shell: Here): Promise<void> {
   // A context written by hand may name one file for all three; replacing it would lose the key.
   if (context.certificate === context.key || context.certificate === context.ca) return;
   const own = await readPerson(context.certificate);
-  if (own === null || loginIdOf(own.name) !== undefined || validityOf(own.certificate, Date.now()) !== "due") return;
+  if (own === null || loginIdOf(own.name) !== undefined || checkValidity(own.certificate, Date.now()) !== "due") return;
   await withApi(context, async (api) => {
     const options = { idempotencyKey: randomUUID(), timeoutMs: askMs };
     const { certificate } = await clientOf(api).operators.renew(options);
-    if (personOf(certificate)?.until !== own.until) await save(context.certificate, certificate, shell);
+    if (parsePerson(certificate)?.until !== own.until) await save(context.certificate, certificate, shell);
   });
 }
 
 async function save(path: string, certificate: string, shell: Here): Promise<void> {
-  const person = personOf(certificate);
+  const person = parsePerson(certificate);
   // From a member whose clock is far off.
   if (person === null || !isValidAt(person.certificate, Date.now())) return;
   await writeDurably(path, certificate);

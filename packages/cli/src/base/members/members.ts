@@ -7,7 +7,7 @@ import type { AgentSummary } from "@aether/core/internal/maintenance/nodes/summa
 import type { MemberRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
-import { clientOf, type Api, type InstanceAnswer, type MemberAnswer, type NodeAnswer } from "../context/api.ts";
+import { clientOf, type Api, type CloudInstanceAnswer, type MemberAnswer, type NodeAnswer } from "../context/api.ts";
 import { clusterFolder } from "../home/home.ts";
 import { NoAccess } from "../context/https-api.ts";
 import { Failure } from "../terminal/failure.ts";
@@ -49,7 +49,7 @@ export interface MemberView {
   readonly pid?: number;
   readonly dataDir?: string;
   /** In a cloud: what the log says of its machine. */
-  readonly machine?: Pick<InstanceAnswer, "provider" | "attempt" | "zone" | "size" | "state" | "id" | "fault" | "held">;
+  readonly machine?: Pick<CloudInstanceAnswer, "provider" | "attempt" | "zone" | "size" | "state" | "id" | "fault" | "held">;
 }
 
 export interface ClusterView {
@@ -85,7 +85,7 @@ interface Known {
   member: number | null;
   row: NodeAnswer | null;
   instance: Instance | null;
-  machine: InstanceAnswer | null;
+  machine: CloudInstanceAnswer | null;
 }
 
 interface Asked extends Known {
@@ -103,7 +103,7 @@ export async function viewCluster(connection: Connection, home: string): Promise
   const answers = new Map<string, MemberAnswer | Failure>();
   await Promise.all([...addresses].map(async (address) => answers.set(address, await askMember(connection, address))));
   const known = await knownMembers(connection, local, answers);
-  const late = new Set(known.flatMap((member) => placesOf(member, dials)).filter((address) => !answers.has(address)));
+  const late = new Set(known.flatMap((member) => listAddresses(member, dials)).filter((address) => !answers.has(address)));
   await Promise.all([...late].map(async (address) => answers.set(address, await askMember(connection, address))));
   const view = drawView(
     context.cluster,
@@ -115,7 +115,7 @@ export async function viewCluster(connection: Connection, home: string): Promise
 }
 
 /** Where a member may be reached: what the log says of it and of its machine, which may be newer, then what this computer has found. */
-function placesOf({ address, row, machine }: Known, dials: ReadonlyMap<string, string>): readonly string[] {
+function listAddresses({ address, row, machine }: Known, dials: ReadonlyMap<string, string>): readonly string[] {
   const told = [row?.address ?? null, machine?.address ?? null].map((one) => (one === null ? null : (dials.get(one) ?? one)));
   return [...told, address].filter((one) => one !== null);
 }
@@ -126,7 +126,7 @@ function choosePlace(
   answers: ReadonlyMap<string, MemberAnswer | Failure>,
   dials: ReadonlyMap<string, string>,
 ): string | null {
-  const places = placesOf(known, dials);
+  const places = listAddresses(known, dials);
   const answerOf = (place: string): MemberAnswer | null => {
     const answer = answers.get(place);
     return answer === undefined || answer instanceof Failure || answer.node !== known.name ? null : answer;
@@ -239,7 +239,7 @@ export const byNodeName = (a: string, b: string): number =>
 async function readRows(
   connection: Connection,
   answers: ReadonlyMap<string, MemberAnswer | Failure>,
-): Promise<{ readonly nodes: readonly NodeAnswer[]; readonly instances: readonly InstanceAnswer[] }> {
+): Promise<{ readonly nodes: readonly NodeAnswer[]; readonly instances: readonly CloudInstanceAnswer[] }> {
   const none = { nodes: [], instances: [] };
   const live = [...answers].flatMap(([address, answer]) => (answer instanceof Failure ? [] : [{ address, answer }]));
   const freshest = live.toSorted((a, b) => b.answer.applied - a.answer.applied)[0];
@@ -247,7 +247,7 @@ async function readRows(
   const api = connection.member(freshest.address);
   try {
     const asked = clientOf(api).nodes.list({ query: { consistency: "stale" }, timeoutMs: answerMs });
-    const [{ nodes }, instances] = await Promise.all([asked, readInstances(api)]);
+    const [{ nodes }, instances] = await Promise.all([asked, readCloudInstances(api)]);
     return { nodes, instances };
   } catch (error) {
     if (error instanceof Failure) return none;
@@ -258,7 +258,7 @@ async function readRows(
 }
 
 /** None where a member of before there were any answers. */
-async function readInstances(api: Api): Promise<readonly InstanceAnswer[]> {
+async function readCloudInstances(api: Api): Promise<readonly CloudInstanceAnswer[]> {
   try {
     return (await clientOf(api).instances.list({ query: { consistency: "stale" }, timeoutMs: answerMs })).instances;
   } catch (error) {
@@ -291,17 +291,17 @@ function drawView(
     index,
     quorum: { voters: voters.length, needed, answering, holds: agreed },
     digests: compareDigests(answers),
-    ...clocksOf(answers),
+    ...summariseClocks(answers),
     ...(newest?.agents && { agents: newest.agents.cluster }),
     members: asked.map((one) => {
       const cut = unreached.find(({ node }) => node === one.name);
-      const drawn = { ...drawMember(one, index), reach: reachOf(one, agreed, knownHere) };
+      const drawn = { ...drawMember(one, index), reach: classifyReach(one, agreed, knownHere) };
       return cut === undefined ? drawn : { ...drawn, unreached: { address: cut.address, why: cut.why } };
     }),
   };
 }
 
-function clocksOf(answers: readonly MemberAnswer[]): Pick<ClusterView, "clocks"> {
+function summariseClocks(answers: readonly MemberAnswer[]): Pick<ClusterView, "clocks"> {
   const logAheadMs = Math.max(0, ...answers.map((answer) => answer.logAheadMs ?? 0));
   const wrong = answers.flatMap(({ node, clockOffMs }) => {
     const aheadMs = Math.round(clockOffMs ?? 0);
@@ -324,7 +324,11 @@ export function compareDigests(answers: readonly Pick<MemberAnswer, "digest">[])
 }
 
 /** What the log says of contact counts only while its leader is heard from. */
-function reachOf({ answer, row, machine, address }: Asked, agreed: boolean, knownHere: ReadonlySet<string>): MemberView["reach"] {
+function classifyReach(
+  { answer, row, machine, address }: Asked,
+  agreed: boolean,
+  knownHere: ReadonlySet<string>,
+): MemberView["reach"] {
   if (answer !== null) return "here";
   const isNews = machine !== null && address !== null && !knownHere.has(address);
   return agreed && isNews && row?.contact === "reachable" ? "elsewhere" : "nowhere";
@@ -357,5 +361,5 @@ function drawMember(asked: Asked, index: number): Omit<MemberView, "reach"> {
   };
 }
 
-const drawMachine = ({ provider, attempt, zone, size, state, id, fault, held }: InstanceAnswer) =>
+const drawMachine = ({ provider, attempt, zone, size, state, id, fault, held }: CloudInstanceAnswer) =>
   ({ provider, attempt, zone, size, state, id, fault, held }) as const;

@@ -36,12 +36,12 @@ export interface DutyWait {
   readonly say: (text: string) => void;
 }
 
-/** Probes the row until `judge` is content. A leader change on the way is waited out. */
-export function followNode<A>(w: DutyWait, judge: (node: NodeAnswer | null) => Probed<A> | Promise<Probed<A>>): Promise<A> {
+/** Probes the row until `evaluate` is content. A leader change on the way is waited out. */
+export function followNode<A>(w: DutyWait, evaluate: (node: NodeAnswer | null) => Probed<A> | Promise<Probed<A>>): Promise<A> {
   const hint = `it goes on without you: aether node show ${w.name}`;
   return waitFor({ what: w.what, withinMs: w.withinMs, everyMs: 100, say: w.say, hint }, async () => {
     try {
-      return await judge(await findNode(w.api, w.name));
+      return await evaluate(await findNode(w.api, w.name));
     } catch (error) {
       if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
       throw error;

@@ -7,7 +7,7 @@ import { usage } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
 
 /** What `profileFlags` and these `KEY=VALUE` words ask for. The cluster checks the names. */
-export function profileOf(call: Pick<Invocation, "text">, labels: readonly string[]) {
+export function parseProfileFlags(call: Pick<Invocation, "text">, labels: readonly string[]) {
   const limit = (flag: string, parse: (text: string) => number, example: string): number | undefined => {
     const text = call.text(flag);
     if (text === undefined) return undefined;

@@ -13,7 +13,7 @@ export const withRoles = (node: Omit<NodeAnswer, "roles"> & Partial<NodeAnswer>)
   roles: node.roles ?? ["member"],
 });
 
-export const filterOf = (call: Invocation, role: string): NodeFilter => ({
+export const parseNodeFilter = (call: Invocation, role: string): NodeFilter => ({
   role,
   class: call.text("class"),
   pool: call.text("pool"),

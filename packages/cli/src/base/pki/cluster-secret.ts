@@ -9,12 +9,12 @@ import { secretsFolder, type ClusterFolder } from "../home/home.ts";
 import { adoptRotatedSecret } from "./rotated-secret.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
-import { textOf, unreadable } from "../terminal/text-file.ts";
+import { decodeOrFail, unreadable } from "../terminal/text-file.ts";
 
 /** The environment, and files under `$AETHER_HOME/secrets/`. */
-export function sourcesOf(shell: Pick<Shell, "env" | "home">): ReferenceSources {
+export function referenceSources(shell: Pick<Shell, "env" | "home">): ReferenceSources {
   const folder = secretsFolder(shell.home);
-  const bytesOf = (path: string): Buffer | undefined => {
+  const readSecretFile = (path: string): Buffer | undefined => {
     try {
       return readFileSync(join(folder, path));
     } catch (error) {
@@ -23,10 +23,10 @@ export function sourcesOf(shell: Pick<Shell, "env" | "home">): ReferenceSources 
     }
   };
   const readToken = (path: string): string | undefined => {
-    const bytes = bytesOf(path);
-    return bytes === undefined ? undefined : textOf(bytes, join(folder, path), { what: "the secret" });
+    const bytes = readSecretFile(path);
+    return bytes === undefined ? undefined : decodeOrFail(bytes, join(folder, path), { what: "the secret" });
   };
-  return { env: shell.env, readSecret: (path) => bytesOf(path)?.toString("utf8"), readToken, secretsFolder: folder };
+  return { env: shell.env, readSecret: (path) => readSecretFile(path)?.toString("utf8"), readToken, secretsFolder: folder };
 }
 
 /** Null when the folder has none. */
@@ -49,7 +49,7 @@ export async function findSecret(journal: Journal, folder: ClusterFolder, shell:
       `write it to ${folder.secret} (mode 0600), or name it by \${secrets:…} in the file`,
     );
   }
-  const found = replaceReferences(stored, sourcesOf(shell));
+  const found = replaceReferences(stored, referenceSources(shell));
   const fault = found.faults[0];
   if (fault === undefined) return redact(found.text);
   throw new Failure(exit.failed, fault.message, `expected: ${fault.expected}`);

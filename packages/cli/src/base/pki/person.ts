@@ -20,7 +20,7 @@ export interface Person {
 }
 
 /** Null when the text is no certificate of a person. Neither dates nor signature are judged. */
-export function personOf(pem: string): Person | null {
+export function parsePerson(pem: string): Person | null {
   const certificate = certificateOf(pem);
   if (certificate === null) return null;
   const who = readIdentity(certificate, null, () => false, null);
@@ -30,7 +30,7 @@ export function personOf(pem: string): Person | null {
 }
 
 /** The same for a file; null also when it cannot be read. */
-export const readPerson = (path: string): Promise<Person | null> => readFile(path, "utf8").then(personOf, () => null);
+export const readPerson = (path: string): Promise<Person | null> => readFile(path, "utf8").then(parsePerson, () => null);
 
 /** The tenant of the person whose context this is. */
 export const ownTenant = async (context: { readonly certificate: string }): Promise<string | undefined> =>

@@ -6,7 +6,7 @@ import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-
 import { casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
 import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/internal/base/pki/cluster-ca";
 import { reissue } from "@aether/node/internal/base/pki/reissue";
-import { isValidAt, validityOf } from "@aether/node/internal/base/pki/validity";
+import { isValidAt, checkValidity } from "@aether/node/internal/base/pki/validity";
 import { exit, Failure } from "../terminal/failure.ts";
 
 /** Paths of PEM files. */
@@ -109,7 +109,7 @@ async function issue(
   const [certificate, key] = [await readIfThere(paths.certificate), await readIfThere(paths.key)];
   if (certificate !== null && key !== null && isOurs(certificate, key, authority)) {
     const old = new X509Certificate(certificate);
-    if (validityOf(old, Date.now()) === "sound") return false;
+    if (checkValidity(old, Date.now()) === "sound") return false;
     await writeDurably(paths.certificate, await reissue(authority.ca, old), 0o644);
     return true;
   }

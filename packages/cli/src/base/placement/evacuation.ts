@@ -48,7 +48,7 @@ export class Evacuation {
       for (const { id, node, driver } of workload?.volumes ?? [])
         if (node === this.#node && !isShared(driver)) this.volumes.add(id);
       for (const instance of instances) {
-        const move = workload === null ? resting("cannot be read") : moveOf(instance, workload);
+        const move = workload === null ? resting("cannot be read") : describeMove(instance, workload);
         if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);
         if (move.busy || here.has(instance.placement)) this.#open.set(instance, move);
         else this.#open.delete(instance);
@@ -67,7 +67,7 @@ export class Evacuation {
 const going = (text: string): Move => ({ text, busy: true });
 const resting = (text: string): Move => ({ text, busy: false });
 
-function moveOf({ name, placement, node }: InstanceShown, workload: WorkloadShown): Move {
+function describeMove({ name, placement, node }: InstanceShown, workload: WorkloadShown): Move {
   const old = workload.instances.find((each) => each.placement === placement);
   const next = workload.instances.find((each) => each.name === name && each.node !== node);
   if (next?.ready === true) return resting(`moved to ${next.node}`);

@@ -1,9 +1,9 @@
 /** A cluster's provider where that is a cloud: with the credentials of whoever runs the command. */
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
-import { processSeams, providerOf, type CloudSeams } from "@aether/cloud/internal/provider-of";
+import { processSeams, createProvider, type CloudSeams } from "@aether/cloud/internal/create-provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
-import { failureOf } from "./provider-call.ts";
+import { toFailure } from "./provider-call.ts";
 import { usage } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 
@@ -17,10 +17,10 @@ export function cloudProvider(name: string, settings: CloudSettings, shell: Pick
   const { env } = shell;
   const { profile } = settings.aws;
   try {
-    return providerOf({ settings, cluster: name, env, profile, seams: cloudSeams(shell), count });
+    return createProvider({ settings, cluster: name, env, profile, seams: cloudSeams(shell), count });
   } catch (error) {
     if (error instanceof RangeError) throw usage(error.message, "it is for a vendor's fake; unset it");
-    throw error instanceof CloudFailure ? failureOf(error.error) : error;
+    throw error instanceof CloudFailure ? toFailure(error.error) : error;
   }
 }
 

@@ -5,12 +5,12 @@ import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { Logins, type Terminal } from "@aether/cloud/internal/hosts/logins";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
-import { failureOf } from "./provider-call.ts";
+import { toFailure } from "./provider-call.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { keepScreen } from "../terminal/progress.ts";
 import type { Shell } from "../terminal/shell.ts";
-import { bundleOf } from "../bundle/host-bundle.ts";
+import { prepareBundle } from "../bundle/host-bundle.ts";
 
 /** One for this process: each host is logged in to once. */
 let logins: Logins | null = null;
@@ -23,29 +23,29 @@ export function openHosts(settings: HostsSettings, folder: ClusterFolder, { env 
     records: folder.installations,
     logins: ownLogins(env),
     env,
-    bundleOf: (host) => bundleOf(host, folder),
+    bundleOf: (host) => prepareBundle(host, folder),
   });
 }
 
 /** A failure of the provider in `work` becomes the command's. */
 export const onHosts = <A>(work: (signal: AbortSignal) => Promise<A>): Promise<A> =>
   work(new AbortController().signal).catch((error: unknown) => {
-    throw error instanceof CloudFailure ? failureOf(error.error) : error;
+    throw error instanceof CloudFailure ? toFailure(error.error) : error;
   });
 
-function say(text: string): void {
+function writeStatusLine(text: string): void {
   keepScreen();
   process.stderr.write(`\r\u001B[2K${text}`);
 }
 
 const terminal: Terminal = {
-  announce: (text) => say(`${text}\n`),
+  announce: (text) => writeStatusLine(`${text}\n`),
   askHidden: async (question) => {
     const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
     const lines = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
     // Other hosts wait with their questions: Ctrl-C ends the command, as it does anywhere else.
     lines.once("SIGINT", () => process.kill(process.pid, "SIGINT"));
-    say(question);
+    writeStatusLine(question);
     try {
       return await lines.question("");
     } catch {

@@ -46,7 +46,7 @@ export const ownLabels = ({ name, cloud, identity }: Pick<Journal, "name" | "clo
 export async function provider<A>(effect: Effect<A, CloudError>): Promise<A> {
   const ended = await attempt(effect);
   if ("done" in ended) return ended.done;
-  throw failureOf(ended.error);
+  throw toFailure(ended.error);
 }
 
 /** Runs an effect of the provider, for those who decide by the kind of its failure. */
@@ -59,7 +59,7 @@ export async function attempt<A>(effect: Effect<A, CloudError>): Promise<{ reado
 }
 
 /** With the vendor's own code and its name of the request, where there was one: what its support asks for. */
-export function failureOf(error: CloudError): Failure {
+export function toFailure(error: CloudError): Failure {
   const { _tag: kind, provider: name, op, message, code, requestId } = error;
   if (name === "hosts") return new Failure(codes[kind] ?? exit.failed, `${op}: ${message}`, remedies[code ?? ""] ?? "");
   const hint = (name === "local" ? localHints : cloudHints)[kind] ?? "";

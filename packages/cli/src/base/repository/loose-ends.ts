@@ -1,15 +1,15 @@
 /** What a restore has not brought back, each with its command. */
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
-import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { RestorePlan } from "../context/api.ts";
 import { printable } from "../terminal/printable.ts";
 
 const shownMax = 50;
 /** The reasons are part of a plan's digest, which members of different releases compare. So they cannot gain commands. */
-const lookAt: Readonly<Record<string, string>> = { volume: "volume show ", machine: "machine history " };
+const showCommands: Readonly<Record<string, string>> = { volume: "volume show ", machine: "machine history " };
 
 /** The reason of a thing that was kept ends with its command, where there is one. */
-export function looseEndsOf(
+export function listLooseEnds(
   plan: Pick<RestorePlan, "kept" | "goesOn" | "deployments" | "missingVolumes" | "missingArtifacts">,
 ): readonly LooseEnd[] {
   const { kept, goesOn = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
@@ -25,7 +25,7 @@ export function looseEndsOf(
       command: "aether artifact upload FILE",
     })),
     ...kept.map(({ noun, id, why }) => {
-      const [, reason = why, command = `aether ${lookAt[noun] ?? `events --for ${noun}/`}${id}`] =
+      const [, reason = why, command = `aether ${showCommands[noun] ?? `events --for ${noun}/`}${id}`] =
         /^(.*): (aether .*?)(?: does it| changes that| brings up new ones)?$/.exec(why) ?? [];
       return { what: `${noun} ${id}: ${reason}`, command };
     }),

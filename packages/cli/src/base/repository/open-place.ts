@@ -63,20 +63,20 @@ async function openRemote(url: string, commit: string, o: OpenOptions): Promise<
   o.say(`copying ${url}`);
   const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onProgress: copyProgress(url, o.say) }));
   if (opened.ok) return { reader: new BackupReader(opened.repository, registry), commit: opened.commit };
-  throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, hintOf(opened.kind, opened.cause));
+  throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, chooseHint(opened.kind, opened.cause));
 }
 
-function hintOf(kind: keyof typeof codes, cause: Error | undefined): string {
+function chooseHint(kind: keyof typeof codes, cause: Error | undefined): string {
   if (cause instanceof Untrusted) return "AETHER_BACKUP_CA names a file with the certificate of the authority that signed it";
   return kind === "refused" ? "AETHER_BACKUP_TOKEN (and AETHER_BACKUP_USER) are what it is asked with" : "";
 }
 
 /** A line for each ten MiB: some see every one of them. */
-function copyProgress(url: string, say: (text: string) => void): (progress: Progress) => void {
+function copyProgress(url: string, report: (text: string) => void): (progress: Progress) => void {
   let told = 0;
   return ({ phase, done }) => {
     const tens = Math.floor(done / (10 * 1024 * 1024));
-    if (phase === "receiving" && tens > told) say(`copying ${url}: ${10 * tens} MiB`);
+    if (phase === "receiving" && tens > told) report(`copying ${url}: ${10 * tens} MiB`);
     told = Math.max(told, tens);
   };
 }

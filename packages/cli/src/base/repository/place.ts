@@ -22,17 +22,17 @@ export function parsePlace(text: string): BackupPlace {
   const at = text.lastIndexOf("@");
   const end = text.slice(at + 1);
   // What is there under the whole name is meant as a whole; user@host is no commit.
-  const splits = at > 0 && !end.includes("/") && !(isPath(text) && existsSync(pathOf(text)));
+  const splits = at > 0 && !end.includes("/") && !(isPath(text) && existsSync(resolveLocalPath(text)));
   const [where, commit] = splits ? [text.slice(0, at), commitName(end)] : [text, null];
   if (where === "") throw usage("a repository is expected: REPO or REPO@COMMIT", "a path, or an https URL");
   if (!isPath(where)) return { repository: checkedUrl(where), commit };
-  const path = pathOf(where);
+  const path = resolveLocalPath(where);
   const inside = join(path, "backup.git");
   return { repository: existsSync(join(inside, "HEAD")) ? inside : path, commit };
 }
 
 const isPath = (text: string): boolean => text.startsWith("file://") || !/^[a-z][a-z0-9+.-]*:\/\//i.test(text);
-const pathOf = (text: string): string => (text.startsWith("file://") ? fileURLToPath(text) : resolve(homePath(text)));
+const resolveLocalPath = (text: string): string => (text.startsWith("file://") ? fileURLToPath(text) : resolve(homePath(text)));
 export const isRemote = (repository: string): boolean => !repository.startsWith("/");
 
 function checkedUrl(text: string): string {

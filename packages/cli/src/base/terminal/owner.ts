@@ -11,7 +11,7 @@ import { exit, Failure } from "./failure.ts";
 /** Becomes the owner of `home`, or of the folder in which that will be made. Says so in words, or gives null where there is nothing to do. */
 export function actAsOwner(home: string): string | null {
   if (process.geteuid?.() !== 0) return null;
-  const { uid, gid } = ownerOf(home);
+  const { uid, gid } = findOwner(home);
   if (uid === 0) return null;
   try {
     becomeUser(uid, gid);
@@ -23,7 +23,7 @@ export function actAsOwner(home: string): string | null {
       "use that user's account",
     );
   }
-  return `${home} belongs to ${nameOf(uid)}: this runs as ${nameOf(uid)}`;
+  return `${home} belongs to ${lookUpUserName(uid)}: this runs as ${lookUpUserName(uid)}`;
 }
 
 /** Groups first: afterwards this process may not change them any more. */
@@ -39,13 +39,13 @@ function becomeUser(uid: number, gid: number): void {
   process.setuid?.(uid);
 }
 
-function ownerOf(path: string): { readonly uid: number; readonly gid: number } {
+function findOwner(path: string): { readonly uid: number; readonly gid: number } {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found !== undefined || dirname(path) === path) return found ?? { uid: 0, gid: 0 };
-  return ownerOf(dirname(path));
+  return findOwner(dirname(path));
 }
 
-function nameOf(uid: number): string {
+function lookUpUserName(uid: number): string {
   try {
     return userInfo().username;
   } catch {

@@ -235,7 +235,7 @@ function readValue(flag: Flag, given: string): string | number {
   const expected = (what: string) =>
     usage(
       `--${flag.name} ${JSON.stringify(given)}: ${what} is expected`,
-      `${flag.about}; for example --${flag.name} ${exampleOf(flag)}`,
+      `${flag.about}; for example --${flag.name} ${exampleValue(flag)}`,
     );
   if (flag.kind === "integer") {
     if (!/^\d{1,15}$/.test(given)) throw expected("a whole number");
@@ -250,7 +250,7 @@ function readValue(flag: Flag, given: string): string | number {
   return flag.completion === "file" ? homePath(given) : given;
 }
 
-function exampleOf(flag: Flag): string {
+function exampleValue(flag: Flag): string {
   if (flag.kind === "integer") return "3";
   if (flag.kind === "duration") return "30s";
   return Array.isArray(flag.completion) ? String(flag.completion.at(-1)) : (flag.placeholder ?? "VALUE");

@@ -83,12 +83,12 @@ function listView(steps: readonly Drawn[], out: Out): View {
   const draw = (): void => {
     const up = drawnAfter === questions ? `\u001B[${steps.length}A` : "";
     drawnAfter = questions;
-    out.err(up + steps.map((step) => `\u001B[2K${cut(lineOf(step, steps, out.paintErr), step, out.columns)}\n`).join(""));
+    out.err(up + steps.map((step) => `\u001B[2K${cut(formatStep(step, steps, out.paintErr), step, out.columns)}\n`).join(""));
   };
   return { began: draw, said: draw, ended: draw };
 }
 
-function lineOf(step: Drawn, steps: readonly Drawn[], paint: Paint): string {
+function formatStep(step: Drawn, steps: readonly Drawn[], paint: Paint): string {
   const room = Math.max(...steps.map(({ name }) => name.length));
   const number = String(steps.indexOf(step) + 1).padStart(2);
   const name = step.name.padEnd(room);

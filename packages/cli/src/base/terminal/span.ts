@@ -7,7 +7,7 @@ const dayMs = 86_400_000;
 export const flagMs = (text: string): number => parseDurationMs(/^\d+(?:\.\d+)?$/.test(text) ? `${text}s` : text);
 
 /** The milliseconds of a flag that may be days long; those of the kind "duration" end at one. */
-export function spanOf(flag: string, text: string, maxMs: number): number {
+export function parseSpanFlag(flag: string, text: string, maxMs: number): number {
   const ms = parseDurationMs(text.toLowerCase());
   if (ms >= 1_000 && ms <= maxMs) return ms;
   throw usage(

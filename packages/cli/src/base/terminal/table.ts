@@ -44,7 +44,7 @@ export function renderTable<Row>(
       return { column, cells, width: cells.flat().reduce((most, text) => Math.max(most, width(text)), 0) };
     });
   const { shown, gap } = wide ? { shown: all, gap: gaps.usual } : fit(all, room);
-  return [...rows.keys(), rows.length].flatMap((at) => linesOf(shown, at, gap)).join("");
+  return [...rows.keys(), rows.length].flatMap((at) => formatRow(shown, at, gap)).join("");
 }
 
 function fit<Row>(all: readonly Shown<Row>[], room: number): { readonly shown: readonly Shown<Row>[]; readonly gap: string } {
@@ -71,7 +71,7 @@ function fit<Row>(all: readonly Shown<Row>[], room: number): { readonly shown: r
 }
 
 /** As many lines as the row's tallest cell has. */
-function linesOf<Row>(shown: readonly Shown<Row>[], at: number, gap: string): readonly string[] {
+function formatRow<Row>(shown: readonly Shown<Row>[], at: number, gap: string): readonly string[] {
   const height = Math.max(1, ...shown.map(({ cells }) => cells[at]?.length ?? 0));
   return Array.from({ length: height }, (_, line) => {
     const texts = shown.map(({ column, cells, width: full }) => {

@@ -35,21 +35,21 @@ export async function readTextFile(path: string, file: TextFile): Promise<string
 /** The same, and null where there is no such file. */
 export async function readTextIfThere(path: string, file: TextFile): Promise<string | null> {
   const bytes = await readBytes(path, file);
-  return bytes === null ? null : textOf(bytes, path, file);
+  return bytes === null ? null : decodeOrFail(bytes, path, file);
 }
 
 /** The same with Unix's line ends, for a text in which lines mean something. */
 export const readLines = async (path: string, file: TextFile): Promise<string> => plainLines(await readTextFile(path, file));
 
 /** What was read from elsewhere, by the same rules. */
-export function textOf(bytes: Uint8Array, path: string, file: Pick<TextFile, "what" | "code" | "decode">): string {
+export function decodeOrFail(bytes: Uint8Array, path: string, file: Pick<TextFile, "what" | "code" | "decode">): string {
   const decoded = (file.decode ?? decodeText)(bytes);
   if ("text" in decoded) return decoded.text;
   const { line, column, message, remedy } = decoded.fault;
-  throw fail(file, `cannot read ${file.what} ${nameOf(path)}:${line}:${column}: ${message}`, remedy);
+  throw fail(file, `cannot read ${file.what} ${displayName(path)}:${line}:${column}: ${message}`, remedy);
 }
 
-const nameOf = (path: string): string => (path === "-" ? "standard input" : path);
+const displayName = (path: string): string => (path === "-" ? "standard input" : path);
 const fail = ({ code = exit.usage }: Pick<TextFile, "code">, message: string, hint = "name a file that can be read"): Failure =>
   new Failure(code, message, hint);
 
@@ -62,13 +62,13 @@ export async function readBytes(path: string, file: TextFile): Promise<Uint8Arra
     const source = path === "-" ? process.stdin : (await open(path, "r")).createReadStream();
     for await (const chunk of source as AsyncIterable<Uint8Array>) {
       length += chunk.length;
-      if (length > bytesMax) throw fail(file, `${what} ${nameOf(path)} is longer than ${bytesMax} bytes`, hint);
+      if (length > bytesMax) throw fail(file, `${what} ${displayName(path)} is longer than ${bytesMax} bytes`, hint);
       chunks.push(chunk);
     }
   } catch (error) {
     if (error instanceof Failure) throw error;
     if (errnoOf(error) === "ENOENT") return null;
-    throw fail(file, unreadable(`${what} ${nameOf(path)}`, error).message, machineFault(error)?.hint ?? hint);
+    throw fail(file, unreadable(`${what} ${displayName(path)}`, error).message, machineFault(error)?.hint ?? hint);
   }
   return Buffer.concat(chunks);
 }

@@ -5,7 +5,7 @@ import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once, type NodeAnswer } from "../../base/context/api.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
-import { profileOf } from "../../base/nodes/profile.ts";
+import { parseProfileFlags } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -17,9 +17,9 @@ import { flagMs } from "../../base/terminal/span.ts";
 export const run: Run = (call, shell) => {
   const uses = call.integer("uses") ?? 1;
   const wanted = {
-    ...profileOf(call, call.texts("label")),
+    ...parseProfileFlags(call, call.texts("label")),
     name: call.text("name"),
-    ttlMs: ttlOf(call.text("ttl") ?? "1h"),
+    ttlMs: parseTtl(call.text("ttl") ?? "1h"),
     uses,
   };
   return withAgents(call, shell, async (connection) => {
@@ -54,7 +54,7 @@ const joinAddresses = (members: readonly NodeAnswer[], views: readonly MemberVie
     .flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
 
 /** Flags of the kind "duration" end at a day. */
-export function ttlOf(text: string): number {
+export function parseTtl(text: string): number {
   const ms = flagMs(text);
   if (ms >= 1_000 && ms <= 366 * 86_400_000) return ms;
   throw usage(`--ttl ${JSON.stringify(text)}: a duration from 1s to 366d is expected`, "for example --ttl 30m, or --ttl 7d");

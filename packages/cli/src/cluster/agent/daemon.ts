@@ -4,12 +4,12 @@ import type { AgentIdentity, Ending } from "@aether/node/internal/agent/ports";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { waitFor, type Waiting } from "../../base/terminal/wait.ts";
-import type { Box } from "./box.ts";
+import type { AgentHost } from "./agent-host.ts";
 
 const processMs = 30_000;
 
 /** Resolves when it answers, or has learnt that it is no agent any more. */
-export async function startAgent({ folder, supervisor }: Box, identity: AgentIdentity): Promise<void> {
+export async function startAgent({ folder, supervisor }: AgentHost, identity: AgentIdentity): Promise<void> {
   // A damaged key or a taken lock is told here, and not only in the log.
   await folder.locked(() => folder.keyOf(identity));
   await supervisor.start();
@@ -23,7 +23,7 @@ export async function startAgent({ folder, supervisor }: Box, identity: AgentIde
   });
 }
 
-export const stopAgent = ({ folder }: Box): Promise<null> =>
+export const stopAgent = ({ folder }: AgentHost): Promise<null> =>
   waitFor({ what: "the agent stops", withinMs: processMs, hint: "end that process" }, async () => {
     const status = await askAgent(folder.path, { t: "stop" });
     return status === null ? { ready: null } : { waiting: `process ${status.pid} runs` };
@@ -31,7 +31,7 @@ export const stopAgent = ({ folder }: Box): Promise<null> =>
 
 /** Repeats the request until `isDone`, or until the agent has ended for good. */
 export const followAgent = (
-  { folder }: Box,
+  { folder }: AgentHost,
   request: ControlRequest,
   waiting: Waiting,
   isDone: (status: AgentStatus) => boolean,

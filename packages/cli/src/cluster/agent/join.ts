@@ -17,7 +17,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { homePath, readTextFile } from "../../base/terminal/text-file.ts";
-import { boxCommand, variable, type Box } from "./box.ts";
+import { hostCommand, variable, type AgentHost } from "./agent-host.ts";
 import { followAgent, startAgent, stopAgent } from "./daemon.ts";
 import { describeAgent, endingText } from "./status.ts";
 import { agentCommand, agentEnvironment } from "./supervisor.ts";
@@ -31,7 +31,7 @@ interface Order {
 
 const timerMsMax = 2 ** 31 - 1;
 
-export const run = boxCommand(async (box, call, shell) => {
+export const run = hostCommand(async (host, call, shell) => {
   const progress = follow(shell);
   const order: Order = {
     addresses: checkedAddresses(call.args["members"] ?? variable(shell, "AETHER_JOIN") ?? ""),
@@ -42,22 +42,22 @@ export const run = boxCommand(async (box, call, shell) => {
   return untilInterrupted(shell, async () => {
     // A second pass is for an agent that learns only now that it was revoked or shut down.
     for (;;) {
-      const known = await box.folder.readIdentity();
+      const known = await host.folder.readIdentity();
       const changed = known === null || known.ended !== undefined;
-      const identity = changed ? await joinAnew(box, order, known) : checkedSame(box, order, known);
+      const identity = changed ? await joinWithNewIdentity(host, order, known) : checkedSame(host, order, known);
       progress.end();
-      if (call.switched("foreground")) return becomeAgent(box, order, shell);
-      const status = await bringOnDuty(box, order, identity);
+      if (call.switched("foreground")) return becomeAgent(host, order, shell);
+      const status = await bringOnDuty(host, order, identity);
       progress.end();
-      if (typeof status === "string" && changed) throw needsToken(box, { ...identity, ended: status });
+      if (typeof status === "string" && changed) throw needsToken(host, { ...identity, ended: status });
       if (typeof status === "string") continue;
-      const shown = describeAgent(box, (await box.folder.readIdentity()) ?? identity, status);
+      const shown = describeAgent(host, (await host.folder.readIdentity()) ?? identity, status);
       const duty = dutyWord(status.duty ?? "joining").replace("-", " ");
       const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}`;
       printResult(call, shell, { ...shown, changed }, shown.unit === null ? words : `${words}; it runs as ${shown.unit}`);
       if (!changed && order.token !== undefined) shell.err("note: the token was not used; a second agent needs another --name\n");
       if (shown.unit === null)
-        shell.err(`note: the agent will not survive a reboot; to start it again: ${box.spell("aether agent join")}\n`);
+        shell.err(`note: the agent will not survive a reboot; to start it again: ${host.spell("aether agent join")}\n`);
       return exit.done;
     }
   });
@@ -75,20 +75,20 @@ async function readToken(call: Invocation, shell: Shell): Promise<Token | undefi
   return checkedToken(await readTextFile(homePath(file), { what: "the token", bytesMax: 4_096 }));
 }
 
-async function joinAnew(
-  box: Box,
+async function joinWithNewIdentity(
+  host: AgentHost,
   { addresses, token, withinMs, say }: Order,
   ended: AgentIdentity | null,
 ): Promise<AgentIdentity> {
-  const { folder, name } = box;
-  if (token === undefined) throw needsToken(box, ended);
+  const { folder, name } = host;
+  if (token === undefined) throw needsToken(host, ended);
   if (addresses.length === 0) throw usage("the address of a member is missing", "aether agent join HOST:PORT --token TOKEN");
   say(`joining at ${addresses.join(", ")}`);
-  if (ended !== null) await stopAgent(box);
+  if (ended !== null) await stopAgent(host);
   const result = await folder.locked(async () => {
     // Another command may have been faster.
     const stored = await folder.readIdentity();
-    if (stored !== null && stored.ended === undefined) return checkedSame(box, { token }, stored);
+    if (stored !== null && stored.ended === undefined) return checkedSame(host, { token }, stored);
     if (stored !== null) await folder.clear();
     return joinCluster(folder, { addresses, token, name }, AbortSignal.timeout(withinMs), ({ message }) =>
       say(`${message}; trying again`),
@@ -98,13 +98,13 @@ async function joinAnew(
   throw new Failure(isFinal(result) ? exit.rejected : exit.notReady, printable(result.message), printable(result.hint));
 }
 
-function needsToken({ folder }: Box, identity: AgentIdentity | null): Failure {
+function needsToken({ folder }: AgentHost, identity: AgentIdentity | null): Failure {
   const hint = "join with --token; an operator makes one: aether agent token create";
   if (identity?.ended === undefined) return usage(`a token is needed: no agent has joined in ${folder.path}`, hint);
   return new Failure(exit.rejected, `node ${identity.name} ${endingText[identity.ended]}`, hint);
 }
 
-function checkedSame({ spell, name }: Box, { token }: Pick<Order, "token">, identity: AgentIdentity): AgentIdentity {
+function checkedSame({ spell, name }: AgentHost, { token }: Pick<Order, "token">, identity: AgentIdentity): AgentIdentity {
   const leave = `first run \`${spell("aether agent leave")}\``;
   if (token !== undefined && token.clusterId !== identity.clusterId) {
     const message = `the token is foreign: this box is node ${identity.name} of another cluster`;
@@ -119,20 +119,20 @@ function checkedSame({ spell, name }: Box, { token }: Pick<Order, "token">, iden
 }
 
 async function bringOnDuty(
-  box: Box,
+  host: AgentHost,
   { addresses, withinMs, say }: Order,
   identity: AgentIdentity,
 ): Promise<AgentStatus | Ending> {
-  const running = await askAgent(box.folder.path, { t: "status" });
+  const running = await askAgent(host.folder.path, { t: "status" });
   if (running?.version !== version) {
     say(running === null ? "starting the agent" : `restarting the agent, which runs version ${running.version}`);
-    if (running !== null) await stopAgent(box);
-    await startAgent(box, identity);
+    if (running !== null) await stopAgent(host);
+    await startAgent(host, identity);
   }
-  const hint = `the agent keeps trying: ${box.spell("aether agent status")}`;
+  const hint = `the agent keeps trying: ${host.spell("aether agent status")}`;
   const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, say };
   return followAgent(
-    box,
+    host,
     { t: "addresses", addresses },
     waiting,
     ({ duty }) => ![null, "joining", "shutting-down"].includes(duty),
@@ -140,7 +140,7 @@ async function bringOnDuty(
 }
 
 /** The daemon replaces this process, and with it the arguments that hold the token. */
-async function becomeAgent({ folder }: Box, { addresses }: Order, shell: Shell): Promise<never> {
+async function becomeAgent({ folder }: AgentHost, { addresses }: Order, shell: Shell): Promise<never> {
   await shell.drained();
   const command = agentCommand(folder.path);
   process.execve?.(command[0], command, { ...agentEnvironment(shell.env), AETHER_JOIN: addresses.join(",") });

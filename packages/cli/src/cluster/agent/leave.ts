@@ -12,10 +12,10 @@ import { untilInterrupted } from "../../base/terminal/interrupt.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { boxCommand, mayBelongToRoot, notJoined, type Box } from "./box.ts";
+import { hostCommand, mayBelongToRoot, notJoined, type AgentHost } from "./agent-host.ts";
 import { followAgent, startAgent, stopAgent } from "./daemon.ts";
 
-export const run = boxCommand(async (box, call, shell) => {
+export const run = hostCommand(async (host, call, shell) => {
   const force = call.switched("force");
   let told = true;
   const tolerate = (error: unknown): null => {
@@ -24,19 +24,19 @@ export const run = boxCommand(async (box, call, shell) => {
     told = false;
     return null;
   };
-  const identity = await box.folder.readIdentity().catch(tolerate);
+  const identity = await host.folder.readIdentity().catch(tolerate);
   const changed = identity !== null || !told;
   const name = identity?.name ?? null;
-  if (box.name !== undefined && told && box.name !== name) throw notJoined(box);
-  if (!changed && (box.others.length > 0 || mayBelongToRoot())) throw notJoined(box);
+  if (host.name !== undefined && told && host.name !== name) throw notJoined(host);
+  if (!changed && (host.others.length > 0 || mayBelongToRoot())) throw notJoined(host);
   if (identity !== null && identity.ended === undefined) {
-    if (!force) await refuseWithVolumes(box, identity.name);
+    if (!force) await refuseWithVolumes(host, identity.name);
     const withinMs = call.duration("timeout") ?? (force ? 5_000 : 30_000);
-    await untilInterrupted(shell, () => tellCluster(box, identity, withinMs, shell)).catch(tolerate);
+    await untilInterrupted(shell, () => tellCluster(host, identity, withinMs, shell)).catch(tolerate);
   }
-  box.supervisor.remove();
-  await stopAgent(box);
-  if (changed || force) await removeFiles(box);
+  host.supervisor.remove();
+  await stopAgent(host);
+  if (changed || force) await removeFiles(host);
   const words = told
     ? `node ${name} has left the cluster`
     : "the agent is removed from this box; the cluster has not confirmed it";
@@ -44,34 +44,34 @@ export const run = boxCommand(async (box, call, shell) => {
     call,
     shell,
     { name, changed, told: changed && told },
-    changed ? words : `no agent has joined in ${box.folder.path}`,
+    changed ? words : `no agent has joined in ${host.folder.path}`,
   );
   if (!told) shell.err(`hint: an operator removes the node: aether node shutdown ${name ?? "NODE"} --force --reason gone\n`);
   return exit.done;
 });
 
-async function refuseWithVolumes(box: Box, node: string): Promise<void> {
-  const view = await box.folder.readView().catch(() => null);
+async function refuseWithVolumes(host: AgentHost, node: string): Promise<void> {
+  const view = await host.folder.readView().catch(() => null);
   const [id] =
     [...(view === null ? [] : volumesOf(view))].find(([, order]) => order.wanted === "kept" && takesRoomOn(order, node)) ?? [];
   if (id === undefined) return;
-  const hint = `see aether volume list; to leave anyway, which keeps the files on this box: ${box.spell("aether agent leave --force")}`;
+  const hint = `see aether volume list; to leave anyway, which keeps the files on this box: ${host.spell("aether agent leave --force")}`;
   throw new Failure(exit.rejected, `the cluster would lose the data that ${node} has of volume ${id}`, hint);
 }
 
-async function tellCluster(box: Box, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
+async function tellCluster(host: AgentHost, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
   const progress = follow(shell);
   try {
     progress.say(`node ${identity.name} is leaving`);
-    if ((await askAgent(box.folder.path, { t: "status" })) === null) await startAgent(box, identity);
-    const hint = `the agent leaves when it reaches a member; if the cluster is gone: ${box.spell("aether agent leave --force")}`;
-    await followAgent(box, { t: "leave" }, { what: "the cluster confirms", withinMs, hint }, () => false);
+    if ((await askAgent(host.folder.path, { t: "status" })) === null) await startAgent(host, identity);
+    const hint = `the agent leaves when it reaches a member; if the cluster is gone: ${host.spell("aether agent leave --force")}`;
+    await followAgent(host, { t: "leave" }, { what: "the cluster confirms", withinMs, hint }, () => false);
   } finally {
     progress.end();
   }
 }
 
-async function removeFiles({ folder }: Box): Promise<void> {
+async function removeFiles({ folder }: AgentHost): Promise<void> {
   if (!existsSync(folder.path)) return;
   await folder.locked(() => endWork(folder, "remove").then(() => folder.clear()));
   // It stays if it holds a log, volumes, secrets, or files of somebody else.

@@ -5,16 +5,16 @@ import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { boxCommand, busyHint, lockHolder, notJoined, type Box } from "./box.ts";
+import { hostCommand, busyHint, lockHolder, notJoined, type AgentHost } from "./agent-host.ts";
 
 export const endingText = { left: "has left the cluster", revoked: "was revoked" } as const;
 
-export const run = boxCommand(async (box, call, shell) => {
-  const status = await askAgent(box.folder.path, { t: "status" });
-  const identity = await box.folder.readIdentity();
-  if (identity === null ? status === null : (box.name ?? identity.name) !== identity.name) throw notJoined(box);
-  const described = describeAgent(box, identity, status);
-  const pid = described.state === "stopped" ? await lockHolder(box) : null;
+export const run = hostCommand(async (host, call, shell) => {
+  const status = await askAgent(host.folder.path, { t: "status" });
+  const identity = await host.folder.readIdentity();
+  if (identity === null ? status === null : (host.name ?? identity.name) !== identity.name) throw notJoined(host);
+  const described = describeAgent(host, identity, status);
+  const pid = described.state === "stopped" ? await lockHolder(host) : null;
   const shown = pid === null ? described : { ...described, state: "unresponsive" as const, pid };
   const rows = {
     node: shown.name,
@@ -27,35 +27,35 @@ export const run = boxCommand(async (box, call, shell) => {
     cluster: shown.clusterId,
     process: status === null ? (pid?.toString() ?? null) : `${status.pid}, version ${status.version}`,
     folder: shown.dataDir,
-    log: box.supervisor.showLog,
-    others: box.others.length === 0 ? null : `${box.others.join(", ")} (choose with --name)`,
+    log: host.supervisor.showLog,
+    others: host.others.length === 0 ? null : `${host.others.join(", ")} (choose with --name)`,
   };
   const lines = Object.entries(rows).flatMap(([title, text]) => (text === null ? [] : `${title.padEnd(9)}${printable(text)}`));
   printResult(call, shell, shown, lines.join("\n"));
   if (shown.state === "connected") return exit.done;
-  const anew = `to use this box again: ${box.spell("aether agent join HOST:PORT --token TOKEN")}`;
+  const again = `to use this box again: ${host.spell("aether agent join HOST:PORT --token TOKEN")}`;
   const hints = {
     joining: "check AETHER_JOIN, and that no firewall closes the port",
-    stopped: `start it: ${box.spell("aether agent join")}`,
-    disconnected: `if all members have moved: ${box.spell("aether agent join HOST:PORT")}`,
-    left: anew,
-    revoked: anew,
+    stopped: `start it: ${host.spell("aether agent join")}`,
+    disconnected: `if all members have moved: ${host.spell("aether agent join HOST:PORT")}`,
+    left: again,
+    revoked: again,
   };
   shell.err(`hint: ${shown.state === "unresponsive" ? busyHint(shown.pid) : hints[shown.state]}\n`);
   return exit.notReady;
 });
 
-export const describeAgent = ({ folder, supervisor }: Box, identity: AgentIdentity | null, status: AgentStatus | null) => ({
+export const describeAgent = ({ folder, supervisor }: AgentHost, identity: AgentIdentity | null, status: AgentStatus | null) => ({
   name: identity?.name ?? null,
   clusterId: identity?.clusterId ?? null,
-  state: stateOf(identity, status),
+  state: deriveAgentState(identity, status),
   ...(status ?? { pid: null, version: null, member: null, duty: null, epoch: null, lease: false, workloads: null }),
   fault: status?.member === null && status.fault !== "" ? status.fault : null,
   dataDir: folder.path,
   unit: supervisor.unit,
 });
 
-function stateOf(identity: AgentIdentity | null, status: AgentStatus | null) {
+function deriveAgentState(identity: AgentIdentity | null, status: AgentStatus | null) {
   if (identity === null) return "joining" as const;
   if (identity.ended !== undefined) return identity.ended;
   if (status === null) return "stopped" as const;

@@ -6,7 +6,7 @@ import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events"
 import { changeOf, type Difference } from "@aether/core/internal/config/changes";
 import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { clientOf, once, type ClusterAnswer, type MemberAnswer } from "../../base/context/api.ts";
-import { connectContext, contextOf } from "../../base/context/connection.ts";
+import { connectContext, resolveContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
 import { refuseWithoutSpare, restartMembers } from "../../base/members/restart-members.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -62,7 +62,7 @@ export const run: Run = async (call, shell) => {
 async function contextFor(name: string, call: Invocation, shell: Shell): Promise<Context> {
   const asked = call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
   const known = asked === "" ? contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name) : undefined;
-  const context = await contextOf(known === undefined ? call : withContext(call, known.name), shell);
+  const context = await resolveContext(known === undefined ? call : withContext(call, known.name), shell);
   if (context.cluster.name === name) return context;
   const message = `the file is of cluster ${name}, and the context ${context.name} of ${context.cluster.name}`;
   throw new Failure(
@@ -93,7 +93,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
   const cluster = await clientOf(asked.connection.api).cluster.get();
   const a = { ...asked, plan: planFor(asked.plan, cluster.configuration ?? null) };
   const { shell, plan, connection } = a;
-  const changes = await withSecretJudged(a, differencesFrom(cluster, plan));
+  const changes = await withSecretCompared(a, differencesFrom(cluster, plan));
   const { configurationIndex = 0 } = cluster;
   const waiting = (await askMembers(a)).filter(wantsRestart).map(({ node }) => node);
   if (call.output !== "json" && changes.length > 0) shell.out(differenceTable(changes));
@@ -135,7 +135,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
 }
 
 /** Whether the secret is another one tells the CA that is computed from it: the same one under another name is no difference. */
-async function withSecretJudged(a: Applying, changes: readonly Difference[]): Promise<readonly Difference[]> {
+async function withSecretCompared(a: Applying, changes: readonly Difference[]): Promise<readonly Difference[]> {
   const { clusterSecret } = a.secrets;
   // Neither environment nor folder has it: only its names can be compared.
   if (clusterSecret === "elsewhere") return changes;

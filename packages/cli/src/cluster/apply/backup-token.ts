@@ -2,7 +2,7 @@
 import { value as reveal, type Redacted } from "effect/Redacted";
 import type { Difference } from "@aether/core/internal/config/changes";
 import { clientOf } from "../../base/context/api.ts";
-import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
+import { missingSecrets, resolveRemote } from "../provision/cluster-plan.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { withMembers, type Applying } from "./applying.ts";
@@ -31,7 +31,7 @@ export const withToken = async (a: Applying, wanted: readonly Difference[]): Pro
 
 async function fromProvider({ plan, shell }: Applying): Promise<Redacted | null> {
   const folder = clusterFolder(shell.home, plan.name);
-  const remote = await remoteOf(plan, folder, shell);
+  const remote = await resolveRemote(plan, folder, shell);
   if (remote !== null) return remote.remoteToken;
   const [missing] = await missingSecrets(plan, folder, shell);
   throw new Failure(

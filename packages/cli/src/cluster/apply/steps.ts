@@ -1,10 +1,10 @@
 /** The configurations to send, one after the other: more than one only where Raft's timing must not change at once. */
-import { memberSettingsOf } from "@aether/core/internal/config/member-settings";
+import { parseMemberSettings } from "@aether/core/internal/config/member-settings";
 import { timingSteps, type RaftTiming } from "@aether/core/internal/config/raft-timing";
 
 /** All that is wanted, with each timing that lies on the way to its own. Both are configurations as the cluster's row has them. */
 export function stepsTo(now: unknown, wanted: unknown): readonly unknown[] {
-  const [from, to] = [memberSettingsOf(now)?.raft, memberSettingsOf(wanted)?.raft];
+  const [from, to] = [parseMemberSettings(now)?.raft, parseMemberSettings(wanted)?.raft];
   if (from === undefined || to === undefined) return [wanted];
   return timingSteps(from, to).map((timing) => ({ ...(wanted as object), raft: sectionOf(timing) }));
 }

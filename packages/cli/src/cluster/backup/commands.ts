@@ -8,7 +8,7 @@ const newest = "a commit of `aether backup list`; by default the newest";
 const only: Flag = texts("only", "THINGS", "only these: setting/cpu_warning, setting/app/*, node; may be given again");
 const yes: Flag = { name: "yes", short: "y", kind: "switch", about: "do not ask" };
 
-const looks: readonly CommandSpec[] = [
+const readCommands: readonly CommandSpec[] = [
   {
     path: ["backup", "list"],
     summary: "List the backups, newest first",
@@ -151,4 +151,4 @@ const deeds: readonly CommandSpec[] = [
   },
 ];
 
-export const backupCommands: readonly CommandSpec[] = [...deeds.slice(0, 1), ...looks, ...deeds.slice(1)];
+export const backupCommands: readonly CommandSpec[] = [...deeds.slice(0, 1), ...readCommands, ...deeds.slice(1)];

@@ -18,7 +18,7 @@ import { mirror, MirrorFault } from "@aether/node/internal/cluster/backup/mirror
 import { RepositoryHome, type RepositoryListing } from "@aether/node/internal/cluster/backup/repository-home";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { lockPath } from "@aether/store/internal/log/folder";
-import { type FolderLock, lockFolder } from "@aether/store/internal/log/level";
+import { type FolderLock, lockFolder } from "@aether/store/internal/log/level-db";
 import { isFolderOpen } from "@aether/store/internal/log/open";
 import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
 import { nounsOfThePlace } from "../bootstrap/new-world.ts";
@@ -116,7 +116,7 @@ export class DrillCluster {
       await bootstrapCluster({ file, from, waitMs: this.waitMs, rollback: false, withArtifacts: false }, this.shell, this.steps);
       const made = await this.backUp();
       const again = await BackupReader.open(join(this.cluster.nodes, "n1", "data", "backup.git"), registry);
-      return { commit, ...compare(await wantedOf(reader, commit), await wantedOf(again, made)) };
+      return { commit, ...compare(await readDesiredState(reader, commit), await readDesiredState(again, made)) };
     } catch (error) {
       if (!(error instanceof Failure) || error.code === exit.interrupted) throw error;
       return { commit, sound: false, things: 0, why: error.message };
@@ -199,7 +199,7 @@ async function copyRepository(api: Api, dir: string): Promise<void> {
     if (listing.head === null) throw new Failure(exit.notFound, "there is no backup yet", "aether backup create makes one");
     const source = {
       listing: () => Promise.resolve(listing),
-      read: (file: string) => bytesOf(api, apiPaths.repository.file(file)),
+      read: (file: string) => downloadBytes(api, apiPaths.repository.file(file)),
     };
     try {
       await mirror(new RepositoryHome(dir), source, listing);
@@ -213,7 +213,7 @@ async function copyRepository(api: Api, dir: string): Promise<void> {
   }
 }
 
-async function* bytesOf(api: Api, path: string): AsyncIterable<Uint8Array> {
+async function* downloadBytes(api: Api, path: string): AsyncIterable<Uint8Array> {
   const bytes = await api.bytes(path);
   try {
     yield* bytes;
@@ -223,7 +223,7 @@ async function* bytesOf(api: Api, path: string): AsyncIterable<Uint8Array> {
 }
 
 /** Noun and id → what is wanted, as its file says it; without what belongs to the place. */
-async function wantedOf(reader: BackupReader, commit: string): Promise<ReadonlyMap<string, string>> {
+async function readDesiredState(reader: BackupReader, commit: string): Promise<ReadonlyMap<string, string>> {
   return reading(async () => {
     const [wanted, bound] = [new Map<string, string>(), new Set<string>()];
     const ofNodes = [agents.name, fencings.name, entrances.name];

@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "nod
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { lockPath } from "@aether/store/internal/log/folder";
-import { lockFolder } from "@aether/store/internal/log/level";
+import { lockFolder } from "@aether/store/internal/log/level-db";
 import type { BackupsAnswer, BackupTaken } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../../testing/expect-exit.ts";

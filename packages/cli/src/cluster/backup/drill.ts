@@ -17,7 +17,7 @@ const whyCharsMax = 1_000;
 
 /** `aether backup drill`. Exit code 1 when what came back is not what was backed up; with --every it goes on until Ctrl-C. */
 export const run: Run = async (call, shell) => {
-  const source = sourceOf(call.text("from-backup"));
+  const source = parseSource(call.text("from-backup"));
   const everyMs = call.duration("every");
   if (everyMs === 0) throw usage("--every 0: a time is expected", "for example --every 24h");
   const running: Running = { drill: null };
@@ -45,7 +45,7 @@ interface Running {
   drill: DrillCluster | null;
 }
 
-function sourceOf(given: string | undefined): DrillSource {
+function parseSource(given: string | undefined): DrillSource {
   if (given === undefined) return { cluster: "HEAD" };
   return commitPattern.test(given) ? { cluster: given } : { place: parsePlace(given) };
 }

@@ -39,17 +39,17 @@ const valueCharsMax = 40;
 /** One line a thing, then what is kept with its reason, then the counts; line feeds after each. */
 export function renderPlan(plan: ShownPlan, paint: Paint): string {
   const shown = plan.things.slice(0, thingsMax);
-  const names = shown.filter(({ kind }) => kind !== "removed").map((thing) => nameOf(thing).length);
+  const names = shown.filter(({ kind }) => kind !== "removed").map((thing) => formatName(thing).length);
   const room = Math.min(Math.max(0, ...names), 48);
   const total = plan.created + plan.changed + plan.removed;
-  const kept = plan.kept.slice(0, keptMax).map((thing) => `= ${nameOf(thing)} stays as it is: ${printable(thing.why)}\n`);
+  const kept = plan.kept.slice(0, keptMax).map((thing) => `= ${formatName(thing)} stays as it is: ${printable(thing.why)}\n`);
   return [
-    ...shown.map((thing) => lineOf(thing, room, paint)),
+    ...shown.map((thing) => formatChange(thing, room, paint)),
     more(total - shown.length),
     ...kept,
     more(plan.kept.length - kept.length),
-    ...warningsOf(plan, paint),
-    `${summaryOf(plan)}\n`,
+    ...formatWarnings(plan, paint),
+    `${formatSummary(plan)}\n`,
   ].join("");
 }
 
@@ -60,7 +60,7 @@ const effects = {
   moved: "leaves the nodes that no longer match",
 };
 
-function warningsOf(plan: ShownPlan, paint: Paint): readonly string[] {
+function formatWarnings(plan: ShownPlan, paint: Paint): readonly string[] {
   const { disrupted = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
   const lists = [
     (plan.goesOn ?? []).map(({ what }) => printable(what)),
@@ -84,7 +84,7 @@ function warningsOf(plan: ShownPlan, paint: Paint): readonly string[] {
 const more = (count: number): string => (count <= 0 ? "" : `… and ${count} more (-o json shows up to 10,000)\n`);
 
 /** "1 created, 2 changed, 14 unchanged"; what is alike in two commits is not counted. */
-export function summaryOf(plan: Omit<ShownPlan, "things">): string {
+export function formatSummary(plan: Omit<ShownPlan, "things">): string {
   const { created, changed, removed, unchanged, kept } = plan;
   const counts = [
     [created, "created"],
@@ -100,15 +100,15 @@ export function summaryOf(plan: Omit<ShownPlan, "things">): string {
 export const isEmpty = ({ created, changed, removed }: Pick<ShownPlan, "created" | "changed" | "removed">): boolean =>
   created + changed + removed === 0;
 
-const nameOf = ({ noun, id }: { readonly noun: string; readonly id: string }): string =>
+const formatName = ({ noun, id }: { readonly noun: string; readonly id: string }): string =>
   `${noun} ${printable(noun === "artifact" ? shortDigest(id) : id)}`;
 
 const signs = { created: ["green", "+"], changed: ["yellow", "~"], removed: ["red", "-"] } as const;
 
-function lineOf(thing: ShownThing, room: number, paint: Paint): string {
+function formatChange(thing: ShownThing, room: number, paint: Paint): string {
   const [color, sign] = signs[thing.kind];
   const said = thing.kind === "removed" ? "" : fieldsText(thing);
-  const name = said === "" ? nameOf(thing) : `${nameOf(thing).padEnd(room)}  ${said}`;
+  const name = said === "" ? formatName(thing) : `${formatName(thing).padEnd(room)}  ${said}`;
   return `${paint(color, sign)} ${name}\n`;
 }
 

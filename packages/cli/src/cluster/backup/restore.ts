@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -12,9 +12,9 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { shortCommit } from "../../base/repository/commit-text.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
-import { looseEndsOf, renderLooseEnds } from "../../base/repository/loose-ends.ts";
+import { listLooseEnds, renderLooseEnds } from "../../base/repository/loose-ends.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
-import { sourceOf, thingsMax, thingsShown, type Source } from "./source.ts";
+import { parseSource, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
 
 const waitMs = 600_000;
@@ -23,7 +23,7 @@ const plansMax = 5;
 
 /** `aether backup restore`: plan, ask, do what was shown. */
 export const run: Run = async (call, shell) => {
-  const source = sourceOf(call, Date.now());
+  const source = parseSource(call, Date.now());
   if (!call.switched("dry-run") && !call.switched("yes") && !shell.inIsTerminal) {
     const hint = "look with --dry-run, then add --yes";
     throw new Failure(exit.rejected, "a restore changes the cluster, and there is no terminal to confirm it on", hint);
@@ -39,29 +39,31 @@ export const run: Run = async (call, shell) => {
 async function restore(call: Invocation, shell: Shell, connection: Connection, asked: Source): Promise<number> {
   let source = asked;
   for (let plans = 1; ; plans++) {
-    const plan = await planOf(call, connection, source);
+    const plan = await fetchPlan(call, connection, source);
     // HEAD and a time are looked up once: what is asked about next is what was shown.
     source = plan.source.commit === undefined ? { atIndex: plan.source.index } : { commit: plan.source.commit };
     const json = call.output === "json";
     if (call.switched("dry-run")) {
-      shell.out(json ? `${JSON.stringify(plan)}\n` : `${headOf(plan)}${renderPlan(plan, shell.paint)}nothing was changed\n`);
+      shell.out(
+        json ? `${JSON.stringify(plan)}\n` : `${formatHeading(plan)}${renderPlan(plan, shell.paint)}nothing was changed\n`,
+      );
       return exit.done;
     }
     if (isEmpty(plan)) {
       const nothing = { restore: "", index: plan.index, before: plan.index, things: 0, kept: plan.kept, source: plan.source };
-      const notBack = looseEndsOf(plan);
-      const text = `${headOf(plan)}${renderPlan(plan, shell.paint)}nothing to do\n${renderLooseEnds(notBack, sameContext(call))}`;
+      const notBack = listLooseEnds(plan);
+      const text = `${formatHeading(plan)}${renderPlan(plan, shell.paint)}nothing to do\n${renderLooseEnds(notBack, sameContext(call))}`;
       shell.out(json ? `${JSON.stringify({ ...nothing, ...(notBack.length > 0 && { notBack }) })}\n` : text);
       return exit.done;
     }
-    const shown = `${headOf(plan)}${renderPlan(plan, shell.paint)}`;
+    const shown = `${formatHeading(plan)}${renderPlan(plan, shell.paint)}`;
     // With -o json stdout has one line, what came of it; the plan is for the person who is asked.
     if (json) shell.err(shown);
     else shell.out(shown);
-    await confirm(shell, `this changes ${counted(countOf(plan), "thing")}`, call.switched("yes"));
+    await confirm(shell, `this changes ${counted(countChanges(plan), "thing")}`, call.switched("yes"));
     try {
       const done = await apply(call, shell, connection, source, plan);
-      const notBack = looseEndsOf({ ...plan, kept: done.kept });
+      const notBack = listLooseEnds({ ...plan, kept: done.kept });
       shell.out(
         json ? `${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }) })}\n` : doneText(done, notBack, call),
       );
@@ -76,7 +78,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
   }
 }
 
-function planOf(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
+function fetchPlan(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
   const limit = call.output === "json" ? thingsMax : thingsShown;
   const body = { ...source, only: call.texts("only"), limit };
   return clientOf(connection.api).backups.plan({ body, timeoutMs: call.duration("timeout") ?? waitMs });
@@ -97,9 +99,9 @@ async function apply(call: Invocation, shell: Shell, connection: Connection, sou
   }
 }
 
-const countOf = ({ created, changed, removed }: RestorePlan): number => created + changed + removed;
+const countChanges = ({ created, changed, removed }: RestorePlan): number => created + changed + removed;
 
-function headOf({ source }: RestorePlan): string {
+function formatHeading({ source }: RestorePlan): string {
   const of = source.commit === undefined ? "the log" : `commit ${shortCommit(source.commit)}`;
   return `back to index ${source.index}, ${momentText(source.at)} (${humanDuration(Math.max(0, Date.now() - source.at))} ago), from ${of}:\n`;
 }

@@ -12,7 +12,7 @@ export const thingsMax = 10_000;
 export type Source = { readonly commit: string } | { readonly atIndex: number } | { readonly atTime: number };
 
 /** From COMMIT, --at-index or --at; at most one of them may be given, none means the newest commit. */
-export function sourceOf(call: Invocation, nowMs: number): Source {
+export function parseSource(call: Invocation, nowMs: number): Source {
   const [commit, index, time] = [call.args["commit"], call.integer("at-index"), call.text("at")];
   const given = [
     ...(commit === undefined ? [] : [`COMMIT ${commit}`]),

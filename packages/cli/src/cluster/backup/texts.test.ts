@@ -7,7 +7,7 @@ import { renderTable } from "../../base/terminal/table.ts";
 import { commitName } from "../../base/repository/commit-text.ts";
 import { columnsAt } from "./list.ts";
 import { renderCommit } from "./show.ts";
-import { sourceOf } from "./source.ts";
+import { parseSource } from "./source.ts";
 import { renderVerdict } from "./verify.ts";
 
 const now = Date.UTC(2026, 10, 21, 12, 0, 0);
@@ -49,10 +49,10 @@ describe("the list of backups", () => {
 
 describe("what is to be restored", () => {
   it("is the newest commit unless one, an index or a time is named", () => {
-    expect(sourceOf(callOf(), now)).toEqual({ commit: "HEAD" });
-    expect(sourceOf(callOf("4F1C2AB9"), now)).toEqual({ commit: "4f1c2ab9" });
-    expect(sourceOf(callOf("--at-index", "41"), now)).toEqual({ atIndex: 41 });
-    expect(sourceOf(callOf("--at", "10m ago"), now)).toEqual({ atTime: now - 600_000 });
+    expect(parseSource(callOf(), now)).toEqual({ commit: "HEAD" });
+    expect(parseSource(callOf("4F1C2AB9"), now)).toEqual({ commit: "4f1c2ab9" });
+    expect(parseSource(callOf("--at-index", "41"), now)).toEqual({ atIndex: 41 });
+    expect(parseSource(callOf("--at", "10m ago"), now)).toEqual({ atTime: now - 600_000 });
   });
 
   it.each([
@@ -63,7 +63,7 @@ describe("what is to be restored", () => {
     [["4f1"], '"4f1" is no commit: 4 to 40 hex digits are expected'],
     [["last-week"], '"last-week" is no commit: 4 to 40 hex digits are expected'],
   ])("cannot be %j", (words, message) => {
-    expect(failureOf(() => sourceOf(callOf(...words), now))).toMatchObject({ code: exit.usage, message });
+    expect(failureOf(() => parseSource(callOf(...words), now))).toMatchObject({ code: exit.usage, message });
   });
 
   it("may be narrowed by --only more than once", () => {

@@ -11,7 +11,7 @@ const everyMs = 300;
  * Says how far the first restore is that begins after entry `after`, until it is stopped. Over a connection of its own. Whatever cannot
  * be seen is not said: the request itself tells how it ends.
  */
-export async function watchRestore(context: Context, after: number, say: (text: string) => void): Promise<{ stop(): void }> {
+export async function watchRestore(context: Context, after: number, report: (text: string) => void): Promise<{ stop(): void }> {
   const connection = await connectContext(context);
   const state = { stopped: false };
   const watch = async (): Promise<void> => {
@@ -19,7 +19,7 @@ export async function watchRestore(context: Context, after: number, say: (text: 
     while (id !== null && !state.stopped) {
       const row = await clientOf(connection.api).backups.restoration(id, { timeoutMs: 2_000 });
       if (row["state"] !== "staging") return;
-      if (!state.stopped) say(`staged ${lengthOf(row["staged"])} of ${String(row["parts"])} parts`);
+      if (!state.stopped) report(`staged ${lengthOf(row["staged"])} of ${String(row["parts"])} parts`);
       await new Promise((resolve) => setTimeout(resolve, everyMs).unref());
     }
   };

@@ -20,7 +20,7 @@ import { restoreBackup, verifyBackup } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { provisionerFor } from "./provisioner-for.ts";
-import { lookForCluster, preflight } from "../provision/provision.ts";
+import { findExistingCluster, preflight } from "../provision/provision.ts";
 import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
 
@@ -103,7 +103,7 @@ async function bootstrap(
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);
   const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
-  const cloud = await steps.run("preflight", () => judge(asked, shell, steps, plan, folder));
+  const cloud = await steps.run("preflight", () => runPreflight(asked, shell, steps, plan, folder));
   const provisioner = await provisionerFor(plan);
   const waitMs = asked.waitMs ?? (isLocalPlan(plan) ? localWaitMs : cloudWaitMs);
   const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, provisioner, secret, waitMs };
@@ -126,8 +126,8 @@ async function differencesFound(
   file: ClusterPlan,
   { steps, shell }: Bootstrap,
 ): Promise<Pick<ReadyCluster, "differs">> {
-  const { differencesOf, remedyFor } = await import("../apply/differences-of.ts");
-  const differs = (await differencesOf(file, steps.journal, shell)).map(({ key }) => key);
+  const { findDifferences, remedyFor } = await import("../apply/find-differences.ts");
+  const differs = (await findDifferences(file, steps.journal, shell)).map(({ key }) => key);
   if (differs.length === 0) return {};
   const words = `${ready.name} runs with other values than ${file.file} has of ${differs.join(", ")}, and keeps them`;
   steps.warn(`${words}; ${remedyFor(differs, file)}`);
@@ -135,7 +135,7 @@ async function differencesFound(
 }
 
 /** This computer, or the hosts or the cloud that the plan names. */
-async function judge(
+async function runPreflight(
   { ignored = [] }: Asked,
   shell: Shell,
   steps: Steps,
@@ -152,7 +152,7 @@ async function judge(
 
 async function build(b: Bootstrap, { from, withArtifacts }: Asked): Promise<ReadyCluster> {
   const { steps, provisioner } = b;
-  await steps.run("look for an existing cluster", () => lookForCluster(b, from));
+  await steps.run("look for an existing cluster", () => findExistingCluster(b, from));
   const backup = from === null ? null : await steps.run("verify the backup", () => verifyBackup(b, from, withArtifacts));
   const decided = await steps.run("create identity", () => createIdentity(b, b.secret));
   await steps.run("provision instances", () => provisioner.provision(b, decided));

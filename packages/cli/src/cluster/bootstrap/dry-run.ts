@@ -46,21 +46,21 @@ async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shel
   return { shown, words: begun + words };
 }
 
-async function machinesOf(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<object> {
+async function planMachines(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<object> {
   const { planCloud } = await import("../cloud/cloud-plan.ts");
   return journal.cloud === undefined ? {} : planCloud({ ...plan, settings: journal.settings }, journal.cloud, journal, shell);
 }
 
 /** A run on a cluster that is ready makes nothing. What the file says otherwise by now is for another command. */
 async function found(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<Shown> {
-  const { differencesOf, remedyFor } = await import("../apply/differences-of.ts");
+  const { findDifferences, remedyFor } = await import("../apply/find-differences.ts");
   const { differenceTable } = await import("../apply/difference.ts");
-  const differences = await differencesOf(plan, journal, shell);
+  const differences = await findDifferences(plan, journal, shell);
   const nodes = (journal.identity?.nodes ?? []).map(({ name }) => name);
   const folder = clusterFolder(shell.home, plan.name).root;
   const differs = differences.map(({ key }) => key);
   const made = { name: plan.name, provider: journal.provider, dryRun: true, nodes, folder };
-  const shown = { ...(journal.cloud === undefined ? made : await machinesOf(plan, journal, shell)), exists: true, differs };
+  const shown = { ...(journal.cloud === undefined ? made : await planMachines(plan, journal, shell)), exists: true, differs };
   const there = `${plan.name} exists, with ${counted(nodes.length, "node")} (${nodes.join(", ")}): a run would make nothing and change nothing\n`;
   if (differs.length === 0) return { shown, words: there };
   const hint = `${remedyFor(differs, plan)}\n`;

@@ -14,7 +14,7 @@ import { accessTo, type BackupPlace } from "../../base/repository/place.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
-import { remoteOf } from "../provision/cluster-plan.ts";
+import { resolveRemote } from "../provision/cluster-plan.ts";
 import type { FromBackup } from "../../base/home/journal.ts";
 import type { Peers } from "../provision/form.ts";
 import { leftBehind } from "./left-behind.ts";
@@ -38,7 +38,7 @@ export async function verifyBackup(b: Bootstrap, place: BackupPlace, withArtifac
   if (begun !== undefined && begun.restored !== null) {
     return { result: null, detail: `already there: restored from commit ${shortCommit(begun.commit)}` };
   }
-  const access = await accessTo(place, b.shell, await remoteOf(b.plan, b.folder, b.shell));
+  const access = await accessTo(place, b.shell, await resolveRemote(b.plan, b.folder, b.shell));
   const opened = await openPlace(begun === undefined ? place : { ...place, commit: begun.commit }, {
     access,
     copyTo: copyOf(b),

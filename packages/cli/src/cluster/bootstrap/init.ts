@@ -7,7 +7,7 @@ import { secretPathOf, clusterFileTemplate } from "@aether/core/internal/config/
 import { clusterName, type Provider } from "@aether/core/internal/kernel/grammar";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { fileDefault, secretsFolder } from "../../base/home/home.ts";
-import { entryOf } from "../hosts/placement.ts";
+import { parseHostEntry } from "../hosts/placement.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -16,7 +16,7 @@ import { machineFault } from "../../base/terminal/machine-fault.ts";
 
 export const run: Run = async (call, shell) => {
   const file = call.args["file"] ?? fileDefault;
-  const hosts = [...new Set(call.texts("host"))].map(entryOf);
+  const hosts = [...new Set(call.texts("host"))].map(parseHostEntry);
   const twice = hosts.find(({ address }, at) =>
     hosts.slice(0, at).some((one) => one.address.toLowerCase() === address.toLowerCase()),
   );

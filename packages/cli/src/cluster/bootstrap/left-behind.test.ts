@@ -1,7 +1,7 @@
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { expect, it } from "vitest";
-import { looseEndsOf } from "../../base/repository/loose-ends.ts";
+import { listLooseEnds } from "../../base/repository/loose-ends.ts";
 import { commands, groups } from "../../commands.ts";
 import { machineDefaults, withFlags } from "../../delivery/ingress/entrance-settings.ts";
 import { parseCommandLine } from "../../base/terminal/parse.ts";
@@ -63,7 +63,7 @@ it("an entrance's command gives it the settings that it had", () => {
 
 it("each thing that a restore has kept gets a command", () => {
   const whys = ["nodes are not removed by a restore: aether node shutdown NODE does it", "its tenant cannot change"];
-  expect(looseEndsOf({ kept: whys.map((why) => ({ noun: "agent", id: "a1", why })) })).toEqual([
+  expect(listLooseEnds({ kept: whys.map((why) => ({ noun: "agent", id: "a1", why })) })).toEqual([
     { what: "agent a1: nodes are not removed by a restore", command: "aether node shutdown NODE" },
     { what: "agent a1: its tenant cannot change", command: "aether events --for agent/a1" },
   ]);

@@ -6,7 +6,7 @@ import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { defaultSettings, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { isMachineDrain, isRebootDrain } from "@aether/core/internal/cluster/member/borrowed-drain";
-import type { LooseEnd } from "@aether/core/internal/maintenance/restore/goes-on";
+import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { writerOf, type VolumeRow } from "@aether/core/internal/storage/volume/state";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
@@ -98,7 +98,9 @@ const line = (command: string, ...words: readonly string[]): string =>
   ["aether", command, ...words.map((word) => (/^[\w.:/=@-]+$/.test(word) ? word : quoted(word)))].join(" ");
 
 /** `--flag value` for each that has a value. */
-const flagsOf = (values: Readonly<Record<string, string | number | false | undefined | readonly string[]>>): readonly string[] =>
+const formatFlags = (
+  values: Readonly<Record<string, string | number | false | undefined | readonly string[]>>,
+): readonly string[] =>
   Object.entries(values).flatMap(([flag, value]) =>
     value === undefined || value === false ? [] : [value].flat().flatMap((one) => [`--${flag}`, String(one)]),
   );
@@ -108,7 +110,7 @@ const withUnit = (amount: number | undefined, unit: string): string | undefined 
 
 const profileFlags = ({ labels, limits, pool, class: kind }: Profile): readonly string[] => [
   ...Object.entries(labels).map(([key, value]) => `${key}=${value}`),
-  ...flagsOf({
+  ...formatFlags({
     class: kind !== "default" && kind,
     pool: pool !== "default" && pool,
     "max-cpu": withUnit(limits.cpuMillis, "m"),
@@ -121,7 +123,7 @@ function entranceFlags(settings: EntranceSettings): readonly string[] {
   const { virtual, trustedProxies, limits = {} } = settings;
   const unusual = (key: "address" | "httpPort" | "httpsPort" | "proxy") =>
     settings[key] !== defaultSettings[key] && settings[key];
-  return flagsOf({
+  return formatFlags({
     address: unusual("address"),
     "http-port": unusual("httpPort"),
     "https-port": unusual("httpsPort"),

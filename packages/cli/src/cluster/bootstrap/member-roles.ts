@@ -1,7 +1,7 @@
 /** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
-import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
-import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
+import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import { clientOf } from "../../base/context/api.ts";
@@ -30,7 +30,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   try {
     const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };
     const { featureLevel } = await clientOf(connection.api).cluster.get();
-    if (featureLevel < memberRolesLevel) {
+    if (featureLevel < memberRolesFeatureLevel) {
       b.steps.warn("the members run no workloads: for that, bundle_url or the image must be of 0.6.0 or later");
       return { runsWorkloads: false };
     }
@@ -49,7 +49,10 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
 }
 
 function warnOfIdentity({ plan: { cloud }, steps }: Bootstrap): void {
-  if (cloud === null || machineOf(cloud, { zone: zonesOf(cloud)[0] ?? "", size: cloud.instanceType }).identity === undefined)
+  if (
+    cloud === null ||
+    buildMachineSpec(cloud, { zone: zonesOf(cloud)[0] ?? "", size: cloud.instanceType }).identity === undefined
+  )
     return;
   steps.warn(
     `a workload that runs as root on a member can use the machine's identity at ${cloud.provider}; for code that you do not trust, apply ` +

@@ -8,22 +8,22 @@ import { checkCloud, type Checked } from "./checks.ts";
 
 export const run: Run = async (call, shell) => {
   const { result: plan } = await readClusterFile(call.text("config") ?? "", shell);
-  const checks = await checksOf(plan, shell);
+  const checks = await runChecks(plan, shell);
   const hosts: readonly Column<Checked>[] = plan.hosts === undefined ? [] : [{ title: "HOST", cell: ({ host }) => host ?? "-" }];
   const isReady = checks.every(({ ok }) => ok);
   if (call.output === "json")
     shell.out(`${JSON.stringify({ name: plan.name, provider: plan.cloud?.provider ?? "hosts", ok: isReady, checks })}\n`);
-  else shell.out(renderTable([...hosts, ...columnsOf(shell)], checks, false, shell.columns));
+  else shell.out(renderTable([...hosts, ...checkColumns(shell)], checks, false, shell.columns));
   return isReady ? exit.done : exit.failed;
 };
 
-async function checksOf(plan: ClusterPlan, shell: Shell): Promise<readonly Checked[]> {
+async function runChecks(plan: ClusterPlan, shell: Shell): Promise<readonly Checked[]> {
   if (plan.hosts !== undefined) return (await import("./check-hosts.ts")).checkInventory(plan, plan.hosts, shell);
   if (plan.cloud !== null) return checkCloud(plan, plan.cloud, shell, plan.size);
   throw usage(`${plan.name} is to run on this computer, and needs no cloud`, "[cloud] provider says where");
 }
 
-const columnsOf = ({ paint }: Shell): readonly Column<Checked>[] => {
+const checkColumns = ({ paint }: Shell): readonly Column<Checked>[] => {
   const words = { ok: paint("green", "yes"), warning: paint("yellow", "warning"), no: paint("red", "NO") };
   return [
     { title: "CHECK", cell: ({ check }) => check },

@@ -1,24 +1,24 @@
 /** `aether cluster scale --agents` in a cloud: the leader makes and removes the machines, and this follows the log. */
 import { zonesOf } from "@aether/cloud/internal/contract/machine";
 import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
-import { clientOf, type InstanceAnswer } from "../../base/context/api.ts";
+import { clientOf, type CloudInstanceAnswer } from "../../base/context/api.ts";
 import { writeJournal } from "../../base/home/journal.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { absentAgents, readAgents, submitCommand, untilNone, type AgentProvisioner } from "../provision/agents.ts";
 import type { Scaling } from "../provision/scaling.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { refusalOf } from "./cloud-scale.ts";
-import { costText, estimatesOf } from "./prices.ts";
+import { vendorFailure } from "./cloud-scale.ts";
+import { costText, fetchEstimates } from "./prices.ts";
 
-const goesOn = "it goes on without you: aether cluster status";
+const continuesHint = "it goes on without you: aether cluster status";
 
 export async function prepareAgents(s: Scaling, count: number): Promise<AgentProvisioner> {
   const { name, state, configuration } = await clientOf(s.connection.api).cluster.get();
-  const settings = cloudSettingsOf(configuration);
+  const settings = parseCloudSettings(configuration);
   if (settings === null || state !== "ready")
     throw new Failure(exit.notReady, `${name} cannot make machines yet`, "finish it: aether cluster bootstrap FILE");
   if (count > 0) s.shell.err(`note: ${await estimate(s, settings, count)}\n`);
@@ -26,7 +26,7 @@ export async function prepareAgents(s: Scaling, count: number): Promise<AgentPro
   const needs = `agents must reach the members' port ${agentPortOf(settings.nodePort)}, and need a bundle_url or image of 0.3.0 or later`;
   return {
     removeLeft: async () => {
-      await untilNone(s, "the agents' machines are gone", goesOn, async () => {
+      await untilNone(s, "the agents' machines are gone", continuesHint, async () => {
         const [machines, rows] = [await readMachines(s), await readAgents(s)];
         return [...machines.values()]
           .filter((one) => mayLive(one.state) && !rows.has(one.node))
@@ -37,12 +37,12 @@ export async function prepareAgents(s: Scaling, count: number): Promise<AgentPro
     add: async (names) => {
       const before = await readMachines(s);
       for (const node of names) if (before.get(node)?.held === true) await submitCommand(s, RetryInstance.of(node, {}));
-      await untilNone(s, "the agents are on duty", `${needs}; ${goesOn}`, async () => {
+      await untilNone(s, "the agents are on duty", `${needs}; ${continuesHint}`, async () => {
         const machines = await readMachines(s);
         return (await absentAgents(s, names)).map((node) => {
           const machine = machines.get(node);
           if (machine?.held !== true) return `${node} (${machine?.state ?? "no machine yet"})`;
-          if (machine.fault !== null) throw refusalOf(node, machine.fault);
+          if (machine.fault !== null) throw vendorFailure(node, machine.fault);
           const message = `${node} has joined from none of its ${machine.fruitless} machines`;
           throw new Failure(exit.failed, message, `${needs}; then: aether node retry ${node}`);
         });
@@ -51,7 +51,7 @@ export async function prepareAgents(s: Scaling, count: number): Promise<AgentPro
   };
 }
 
-async function readMachines({ connection: { api } }: Scaling): Promise<ReadonlyMap<string, InstanceAnswer>> {
+async function readMachines({ connection: { api } }: Scaling): Promise<ReadonlyMap<string, CloudInstanceAnswer>> {
   const { instances } = await clientOf(api).instances.list();
   return new Map(instances.filter(({ agent }) => agent !== undefined).map((one) => [one.node, one]));
 }
@@ -65,8 +65,8 @@ async function recordCount(s: Scaling, agents: number): Promise<void> {
 /** Without credentials the list of prices answers. */
 async function estimate({ connection, shell }: Scaling, settings: CloudSettings, count: number): Promise<string> {
   const { provider, instanceType: size, publicIp } = settings;
-  const ask = async () => estimatesOf(provider, cloudProvider(connection.context.cluster.name, settings, shell));
-  const priceOf = await ask().catch(() => estimatesOf(provider, null));
+  const ask = async () => fetchEstimates(provider, cloudProvider(connection.context.cluster.name, settings, shell));
+  const priceOf = await ask().catch(() => fetchEstimates(provider, null));
   const price = priceOf({ size, zone: zonesOf(settings)[0] ?? "", publicIp });
   return `cost of ${counted(count, "agent")} on ${size}: ${costText(price, count)} (${price.basis})`;
 }

@@ -29,7 +29,7 @@ export interface Doom {
 }
 
 /** Looks and deletes nothing. Fails when instances of several clusters have this name and no journal tells which is meant. */
-export async function lookAtDoomed(doomed: Doomed, shell: Shell): Promise<Doom> {
+export async function planDestruction(doomed: Doomed, shell: Shell): Promise<Doom> {
   const cloud = cloudProvider(doomed.name, doomed.settings, shell);
   const found = await provider(cloud.compute.list(selectorOf(doomed)));
   const ids = [...new Set(found.map((instance) => instance.labels[labelKeys.clusterId] ?? "none"))];
@@ -52,24 +52,24 @@ const selectorOf = ({ name, clusterId }: Doomed): Labels => ({
 });
 
 /** Targets, instances, certificates; then looks until two lists a consistency window apart are empty. */
-export async function destroyCloud(doomed: Doomed, shell: Shell, say: (text: string) => void): Promise<void> {
+export async function destroyCloud(doomed: Doomed, shell: Shell, report: (text: string) => void): Promise<void> {
   const cloud = cloudProvider(doomed.name, doomed.settings, shell);
   for (const loadBalancer of balancersOf(doomed)) {
     if (cloud.loadBalancers === undefined) break;
-    say(`taking the nodes out of ${loadBalancer}`);
+    report(`taking the nodes out of ${loadBalancer}`);
     await provider(cloud.loadBalancers.reconcile(loadBalancer, selectorOf(doomed), [])).catch(ignoreAbsent);
   }
   const { name: cluster, clusterId, expected } = doomed;
-  say(`deleting ${counted(expected, "instance")}, and looking for more`);
+  report(`deleting ${counted(expected, "instance")}, and looking for more`);
   const options = { cluster, expected, consistencyMs, ...(clusterId === null ? {} : { clusterId }) };
   await provider(sweepInstances(cloud, options, cloudSeams(shell).clock)).catch(explainCeiling);
-  await deleteCertificates(cloud, doomed.name, say);
+  await deleteCertificates(cloud, doomed.name, report);
 }
 
-async function deleteCertificates({ certificates }: CloudProvider, name: string, say: (text: string) => void): Promise<void> {
+async function deleteCertificates({ certificates }: CloudProvider, name: string, report: (text: string) => void): Promise<void> {
   if (certificates?.list === undefined) return;
   const listed = await provider(certificates.list(clusterLabels(name)));
-  if (listed.length > 0) say(`deleting ${counted(listed.length, "certificate")}`);
+  if (listed.length > 0) report(`deleting ${counted(listed.length, "certificate")}`);
   await sideBySide(listed, ({ ref }) => provider(certificates.delete(ref)));
 }
 

@@ -2,11 +2,11 @@
 import { make as redact, value as reveal } from "effect/Redacted";
 import { bookedLabels, instanceName } from "@aether/cloud/internal/contract/derivation";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
-import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { makeJoins } from "@aether/node/internal/cluster/enrolment/joins";
+import { makeJoins } from "@aether/node/internal/cluster/enrollment/joins";
 import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../../base/home/journal.ts";
 import { provider } from "../../base/provider/provider-call.ts";
@@ -14,7 +14,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
-import { costText, estimatesOf, type Estimate } from "./prices.ts";
+import { costText, fetchEstimates, type Estimate } from "./prices.ts";
 import { nextAttempt } from "./journal-machine.ts";
 import { placesFor } from "./places.ts";
 
@@ -60,7 +60,7 @@ export async function planCloud(
   const existing = await existingNodes(plan.name, settings, shell);
   const machines = planned.map((one) => ({ ...one, exists: "names" in existing ? existing.names.has(one.node) : null }));
   const { provider: name, region, instanceType: size, publicIp } = settings;
-  const estimate = await estimatesOf(name, "names" in existing ? existing.cloud : null);
+  const estimate = await fetchEstimates(name, "names" in existing ? existing.cloud : null);
   const cost = estimate({ size, zone: zonesOf(settings)[0] ?? region, publicIp });
   const unasked = "names" in existing ? null : existing.unasked;
   const clusterId = journal?.identity?.clusterId ?? null;
@@ -78,7 +78,7 @@ export async function plannedMachines(
     cluster: { id: clusterId ?? noId, name: plan.name },
     secret: noSecret,
     settings,
-    machineOf: (place) => machineOf(settings, place),
+    machineOf: (place) => buildMachineSpec(settings, place),
     daemon: { raft: plan.settings.raft, history: plan.settings.history },
     files: { backupToken: null, providerEnv: null },
     memberAgents: memberRolesIn(planToBootstrap(plan, journal).configuration).agents,

@@ -31,17 +31,17 @@ export async function preflightCloud(p: CloudPreflight): Promise<Did<CloudProvid
   const isIgnored = ({ check }: Checked): boolean => p.ignored.includes(check) || p.ignored.includes("all");
   const broken = checks.filter((check) => !check.ok && !isIgnored(check));
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
-  for (const warning of warnings) p.warn(textOf(warning));
-  if (broken.length > 0) throw refusalOf(settings, broken);
+  for (const warning of warnings) p.warn(formatCheck(warning));
+  if (broken.length > 0) throw preflightFailure(settings, broken);
   const told = warnings.length === 0 ? "" : `, ${counted(warnings.length, "warning")}`;
   return { result: cloud, detail: `${counted(checks.length - warnings.length, "check")} passed${told}` };
 }
 
-const textOf = ({ check, detail, hint }: Checked): string => `${check} (${detail})${hint === "" ? "" : `: ${hint}`}`;
+const formatCheck = ({ check, detail, hint }: Checked): string => `${check} (${detail})${hint === "" ? "" : `: ${hint}`}`;
 
 /** What speaks against machines that a running cluster is to make from now on. They are its leader's to make, so nothing is refused. */
 export const doubtsAbout = async (plan: ClusterPlan, settings: CloudSettings, shell: Shell): Promise<readonly string[]> =>
-  (await checkCloud(plan, settings, shell, 1)).filter(({ verdict }) => verdict !== "ok").map(textOf);
+  (await checkCloud(plan, settings, shell, 1)).filter(({ verdict }) => verdict !== "ok").map(formatCheck);
 
 /** Machines that the journal knows are there, or were once a node: a vendor that sells no more of them is no reason to stop. */
 function stillToMake({ plan, journal }: CloudPreflight): number {
@@ -57,7 +57,7 @@ function refuseUnknown(ignored: readonly string[], checks: readonly Checked[]): 
     throw usage(`--ignore-check "${unknown}": there is no such check`, `checks are: ${[...known].join(", ")}; or all`);
 }
 
-function refusalOf({ provider }: CloudSettings, broken: readonly Checked[]): Failure {
+function preflightFailure({ provider }: CloudSettings, broken: readonly Checked[]): Failure {
   const list = broken.map(({ check, detail }) => `${check} (${detail})`).join("; ");
   const hints = new Set(broken.map(({ hint }) => hint).filter((hint) => hint !== ""));
   const [first] = broken;

@@ -2,14 +2,14 @@ import { fail, succeed } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { expect, it } from "vitest";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
-import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
-import { readUserData } from "@aether/node/internal/cluster/enrolment/user-data";
+import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { readUserData } from "@aether/node/internal/cluster/enrollment/user-data";
 import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { makeCloudProvisioner } from "./cloud-provisioner.ts";
 
 it("resumes an attempt of 0.2.0 with its join file, and keeps the new one for later attempts", async () => {
-  const settings = cloudSettingsOf({ cloud: { provider: "hetzner", region: "fsn1", instance_type: "cx23" } });
+  const settings = parseCloudSettings({ cloud: { provider: "hetzner", region: "fsn1", instance_type: "cx23" } });
   const provisioner = makeCloudProvisioner(settings ?? expect.unreachable());
   const machine = { attempt: 1, zone: "fsn1", size: "cx23", instance: null, dial: null };
   const journal = { identity: { clusterId: "ab".repeat(16), nodes: [{ name: "n1", machine }] } as unknown as Identity };

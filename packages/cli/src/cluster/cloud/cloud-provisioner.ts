@@ -3,16 +3,16 @@ import { AdoptInstance } from "@aether/core/internal/cluster/cloud-instance/comm
 import { make as redact } from "effect/Redacted";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { forwardedEnv } from "@aether/cloud/internal/contract/forwarded-env";
-import { machineOf } from "@aether/cloud/internal/contract/machine";
+import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrolment/joins";
+import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
 import { submit } from "../provision/form.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
-import { attempt, failureOf, provider } from "../../base/provider/provider-call.ts";
+import { attempt, toFailure, provider } from "../../base/provider/provider-call.ts";
 import type { Api } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -34,7 +34,7 @@ export function makeCloudProvisioner(settings: CloudSettings): Provisioner {
         machine: { ...nextAttempt(), ...firstPlace(settings, at), instance: null, dial: null },
       })),
     provision: async (b, identity) => provision(b, settings, identity, made),
-    start: async (b, identity) => startMachines(b, identity, await joinsOf(b, settings, identity)),
+    start: async (b, identity) => startMachines(b, identity, await prepareJoins(b, settings, identity)),
     adopt: (b, identity, api) => adopt(b, identity, api),
     rollBack: async (b) => {
       await sideBySide(made, ({ id }) => provider(b.provider.compute.delete(id)));
@@ -70,7 +70,7 @@ const forgetMachines = (b: Bootstrap, names: ReadonlySet<string>): Promise<void>
   }));
 
 /** What each machine is asked for, and what it is given: the same in every run. */
-async function joinsOf(b: Bootstrap, settings: CloudSettings, { clusterId }: Pick<Identity, "clusterId">): Promise<Joins> {
+async function prepareJoins(b: Bootstrap, settings: CloudSettings, { clusterId }: Pick<Identity, "clusterId">): Promise<Joins> {
   const { raft, history, backup } = b.plan.settings;
   const token = backup?.remoteToken === true ? await readIfThere(b.folder.backupToken) : null;
   const env = forwardedEnv(settings, b.shell.env);
@@ -78,7 +78,7 @@ async function joinsOf(b: Bootstrap, settings: CloudSettings, { clusterId }: Pic
     cluster: { id: clusterId, name: b.plan.name },
     secret: b.secret,
     settings,
-    machineOf: (place) => machineOf(settings, place),
+    machineOf: (place) => buildMachineSpec(settings, place),
     daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
     files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: env === null ? null : redact(env) },
     memberAgents: memberRolesIn(b.plan.configuration).agents,
@@ -93,13 +93,13 @@ async function provision(
 ): Promise<Did<null>> {
   // From then on a machine that is missing had a disk that is gone: only the leader may make another, as a new member.
   if (b.steps.journal.formed) return { result: null, detail: "already there" };
-  const joins = await joinsOf(b, settings, identity);
+  const joins = await prepareJoins(b, settings, identity);
   const done = new Map<string, string>();
-  const say = (node: string, what: string): void => {
+  const report = (node: string, what: string): void => {
     done.set(node, what);
     b.steps.say([...done].map(([name, words]) => `${name} ${words}`).join(", "));
   };
-  const ends = await sideBySide([...identity.nodes.keys()], (at) => ensureMachine(b, settings, joins, at, say, made));
+  const ends = await sideBySide([...identity.nodes.keys()], (at) => ensureMachine(b, settings, joins, at, report, made));
   const created = ends.filter(Boolean).length;
   const there = ends.length - created;
   const parts = [created === 0 ? "" : `${created} made`, there === 0 ? "" : `${there} already there`];
@@ -121,20 +121,20 @@ async function ensureMachine(
   settings: CloudSettings,
   joins: Joins,
   at: number,
-  say: (node: string, what: string) => void,
+  report: (node: string, what: string) => void,
   made: { readonly node: string; readonly id: InstanceId }[],
 ): Promise<boolean> {
   const refusals: string[] = [];
   for (let tries = 0; tries < triesMax; tries += 1) {
     const { name: node, machine } = nodeAt(b, at);
     const { zone, size } = machine;
-    say(node, `${size} in ${zone}`);
+    report(node, `${size} in ${zone}`);
     const asked = await attempt(b.provider.compute.ensure(joins.specOf({ ...machine, node })));
     if ("done" in asked) {
       const { instance, created } = asked.done;
       if (created) made.push({ node, id: instance.id });
       await writeMachine(b, at, { instance: instance.id });
-      say(node, created ? "made" : "there");
+      report(node, created ? "made" : "there");
       return created;
     }
     const { error } = asked;
@@ -143,14 +143,14 @@ async function ensureMachine(
       continue;
     }
     // A limit may be of this zone or family of sizes alone.
-    if (error._tag !== "Capacity" && error._tag !== "Quota") throw failureOf(error);
+    if (error._tag !== "Capacity" && error._tag !== "Quota") throw toFailure(error);
     refusals.push(
       `${size} in ${zone}: ${error.code ?? error.message}${error.requestId === undefined ? "" : ` (${error.requestId})`}`,
     );
     const next = placeAfter(settings, at, { zone, size });
     // The next run begins where this one began: by then there may be room.
     await writeMachine(b, at, { ...nextAttempt(machine), ...(next ?? firstPlace(settings, at)) });
-    if (next === null) throw error._tag === "Quota" && refusals.length === 1 ? failureOf(error) : noRoom(node, refusals);
+    if (next === null) throw error._tag === "Quota" && refusals.length === 1 ? toFailure(error) : noRoom(node, refusals);
   }
   throw new Failure(exit.failed, `${nodeAt(b, at).name}: ${triesMax} attempts came to nothing`, "look at the vendor's console");
 }

@@ -1,6 +1,6 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
 import type { Scaling } from "../provision/scaling.ts";
-import { clientOf, type Api, type InstanceAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type CloudInstanceAnswer } from "../../base/context/api.ts";
 import { findNode } from "../../base/members/row.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -15,7 +15,7 @@ export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "s
     whileReachable(async () => {
       const [node, machine] = [await findNode(api, name), await machineOfNode(api, name)];
       if (node?.duty === "on-duty") return { ready: null };
-      if (machine?.held === true && machine.fault !== null) throw refusalOf(name, machine.fault);
+      if (machine?.held === true && machine.fault !== null) throw vendorFailure(name, machine.fault);
       return { waiting: `${name}: ${machineText(machine)}` };
     }),
   );
@@ -44,18 +44,21 @@ async function whileReachable(look: () => Promise<Seen>): Promise<Seen> {
   }
 }
 
-async function machineOfNode(api: Api, name: string): Promise<InstanceAnswer | null> {
+async function machineOfNode(api: Api, name: string): Promise<CloudInstanceAnswer | null> {
   const { instances } = await clientOf(api).instances.list();
   return instances.find(({ node }) => node === name) ?? null;
 }
 
-function machineText(machine: InstanceAnswer | null): string {
+function machineText(machine: CloudInstanceAnswer | null): string {
   if (machine === null) return "the leader has not asked for a machine yet";
   const { state, size, zone, attempt, fault } = machine;
   return `${state}, ${size} in ${zone}, attempt ${attempt}${fault === null ? "" : `; ${fault.code || fault.tag}`}`;
 }
 
-export function refusalOf(name: string, { tag, code, requestId, message }: NonNullable<InstanceAnswer["fault"]>): Failure {
+export function vendorFailure(
+  name: string,
+  { tag, code, requestId, message }: NonNullable<CloudInstanceAnswer["fault"]>,
+): Failure {
   const facts = [tag, code === "" ? "" : `code ${code}`, requestId === "" ? "" : `request ${requestId}`];
   const words = `the vendor makes no machine for ${name}: ${message} (${facts.filter((one) => one !== "").join(", ")})`;
   return new Failure(exit.failed, words, `put that right, then: aether node retry ${name}; aether cloud check FILE tells more`);

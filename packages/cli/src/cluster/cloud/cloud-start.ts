@@ -4,8 +4,8 @@ import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels
 import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import type { Joins } from "@aether/node/internal/cluster/enrolment/joins";
-import { enrol, EnrolmentFailed } from "@aether/node/internal/cluster/enrolment/provisioner";
+import type { Joins } from "@aether/node/internal/cluster/enrollment/joins";
+import { enroll, EnrollmentFailed } from "@aether/node/internal/cluster/enrollment/provisioner";
 import { contextFor, type Identity } from "../provision/identity.ts";
 import { dialOf, type JournalNode } from "../../base/home/journal.ts";
 import { caFile } from "../../base/pki/pki.ts";
@@ -37,7 +37,7 @@ export async function startMachines(b: Bootstrap, decided: Identity, joins: Join
     const waiting = new Set(identity.nodes.map(({ name }) => name));
     await sideBySide(identity.nodes, async (node) => {
       b.steps.say(`enrolling ${[...waiting].join(", ")}`);
-      if ((await enrolNode(b, joins, node, seeds)) === "enrolled") enrolled += 1;
+      if ((await enrollNode(b, joins, node, seeds)) === "enrolled") enrolled += 1;
       waiting.delete(node.name);
     });
   }
@@ -52,19 +52,19 @@ export async function startMachines(b: Bootstrap, decided: Identity, joins: Join
   return { result: identity, detail: `answers from ${counted(identity.nodes.length, "daemon")}${words}` };
 }
 
-async function enrolNode(b: Bootstrap, joins: Joins, node: JournalNode, seeds: Parameters<Joins["identityOf"]>[0]["seeds"]) {
+async function enrollNode(b: Bootstrap, joins: Joins, node: JournalNode, seeds: Parameters<Joins["identityOf"]>[0]["seeds"]) {
   const { name, member, address } = node;
   const joinFile = joins.joinFileOf({ node: name, attempt: node.machine?.attempt ?? 1 });
   const identity = joins.identityOf({ node: name, member, advertise: address, seeds });
   try {
-    return await enrol({ address: dialOf(node), joinFile, identity, withinMs: b.waitMs });
+    return await enroll({ address: dialOf(node), joinFile, identity, withinMs: b.waitMs });
   } catch (error) {
-    if (!(error instanceof EnrolmentFailed)) throw error;
+    if (!(error instanceof EnrollmentFailed)) throw error;
     throw new Failure(error.fault === "unreachable" ? exit.notReady : exit.failed, error.message, hints[error.fault]);
   }
 }
 
-const hints: Readonly<Record<EnrolmentFailed["fault"], string>> = {
+const hints: Readonly<Record<EnrollmentFailed["fault"], string>> = {
   unreachable: "is node_port open to this computer in the firewall, and did the machine install what it needs? Its console tells",
   impostor: "something else answers at that address; look at the machine in the vendor's console",
   otherNode: "two nodes were given one address; look at the machines in the vendor's console",

@@ -40,12 +40,12 @@ export async function knownClusters(shell: Shell): Promise<KnownClusters> {
     );
   }
   const { contexts } = await readContexts(shell.home);
-  const asked = await Promise.all(contexts.map(async (context) => [context.cluster.id, await claimsOf(context)] as const));
+  const asked = await Promise.all(contexts.map(async (context) => [context.cluster.id, await fetchClaims(context)] as const));
   for (const [id, cluster] of asked) clusters.set(id, cluster);
   return { clusters, places: [...places.values()] };
 }
 
-async function claimsOf(context: Context): Promise<KnownCluster> {
+async function fetchClaims(context: Context): Promise<KnownCluster> {
   const unknown = { claimed: null, unsettled: new Set<string>() };
   if (context.endpoints.length === 0) return unknown;
   try {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 
-export interface Look {
+export interface MachineLister {
   readonly list: () => Promise<readonly Instance[]>;
   readonly say: (text: string) => void;
 }
@@ -16,7 +16,7 @@ const everyMs = 500;
  */
 export async function listedMachines(
   names: readonly string[],
-  { list, say }: Look,
+  { list, say }: MachineLister,
   withinMs: number,
 ): Promise<ReadonlyMap<string, Instance>> {
   const until = performance.now() + withinMs;

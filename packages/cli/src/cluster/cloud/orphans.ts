@@ -4,7 +4,7 @@ import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
+import { probeAddress } from "@aether/node/internal/cluster/client/probe-address";
 import { someNames } from "../provision/agents.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { provider } from "../../base/provider/provider-call.ts";
@@ -17,7 +17,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { knownClusters, type KnownClusters } from "./known-clusters.ts";
-import { costText, estimatesOf } from "./prices.ts";
+import { costText, fetchEstimates } from "./prices.ts";
 import { sideBySide } from "../../base/provider/side-by-side.ts";
 
 export interface Orphan {
@@ -70,7 +70,7 @@ async function orphansAt(settings: CloudSettings, known: KnownClusters, shell: S
   // Lists ask for labels alone; the name of a cluster only matters where something is made or deleted.
   const cloud = cloudProvider("orphans", settings, shell);
   const instances = await provider(cloud.compute.list({ [labelKeys.managed]: "true" }));
-  const estimate = await estimatesOf(settings.provider, instances.length === 0 ? null : cloud);
+  const estimate = await fetchEstimates(settings.provider, instances.length === 0 ? null : cloud);
   return instances.flatMap((instance) => {
     const why = whyOrphan(instance, known);
     if (why === null) return [];
@@ -129,7 +129,7 @@ async function whoAnswers(group: readonly Found[]): Promise<readonly string[]> {
     const place = parseAddress(instance.address);
     const address = place === null ? null : reachableAt(instance, place.port);
     if (why !== unknownHere || address === null || carries(instance.labels, agentRole)) return null;
-    return (await lookAtAddress(address, clusterId)).is === "member" ? `${node} (${address})` : null;
+    return (await probeAddress(address, clusterId)).is === "member" ? `${node} (${address})` : null;
   });
   return (await Promise.all(looks)).filter((one) => one !== null);
 }

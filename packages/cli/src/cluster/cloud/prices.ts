@@ -85,7 +85,7 @@ export interface Priced {
 }
 
 /** What one machine of a size costs an hour there. Without credentials, or where the vendor does not tell, the list answers. */
-export async function estimatesOf(provider: CloudName, cloud: CloudProvider | null): Promise<(machine: Priced) => Estimate> {
+export async function fetchEstimates(provider: CloudName, cloud: CloudProvider | null): Promise<(machine: Priced) => Estimate> {
   const asked = cloud?.prices === undefined ? null : await attempt(cloud.prices);
   if (asked === null || !("done" in asked)) return ({ size, publicIp }) => estimateFor(provider, size, publicIp);
   const { currency, hourly } = asked.done;

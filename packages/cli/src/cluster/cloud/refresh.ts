@@ -6,7 +6,7 @@ import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { caFile } from "../../base/pki/pki.ts";
 import { ownLabels, provider, providerFor } from "../../base/provider/provider-call.ts";
-import { clientOf, type InstanceAnswer } from "../../base/context/api.ts";
+import { clientOf, type CloudInstanceAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
@@ -37,7 +37,7 @@ export async function refreshJournal(m: Managed & { readonly connection: Connect
 function withMachine(
   node: JournalNode,
   before: JournalNode | undefined,
-  row: InstanceAnswer | undefined,
+  row: CloudInstanceAnswer | undefined,
   instance: Instance | undefined,
   { cloud }: Journal,
 ): JournalNode {

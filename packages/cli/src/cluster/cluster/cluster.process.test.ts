@@ -3,7 +3,7 @@ import { request } from "node:https";
 import { join } from "node:path";
 import { spawn } from "node-pty";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isAlive, startOf } from "@aether/cloud/internal/local/process-table";
+import { isAlive, readStartTime } from "@aether/cloud/internal/local/process-table";
 import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
 import type { EntryAnswer, NodesAnswer, SettingAnswer, SettingsAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -50,7 +50,7 @@ describe("a cluster in an operator's hands", () => {
     ]);
     expect(view.members.filter((one) => one.role === "leader").map((one) => one.name)).toEqual([view.leader]);
     for (const one of view.members) {
-      expect(startOf(one.pid ?? 0)).not.toBeNull();
+      expect(readStartTime(one.pid ?? 0)).not.toBeNull();
       expect(one.dataDir).toBe(join(operator.clusterFolder, "nodes", one.name, "data"));
       expect(one.address).toMatch(/^127\.0\.0\.1:\d+$/);
       expect(one.applied).toBeGreaterThan(0);
@@ -279,7 +279,7 @@ describe("a cluster in an operator's hands", () => {
     expect(result.refused.filter(({ reason }) => reason === null)).toEqual([]);
     expect(lostWrites(result, await operator.json<SettingsAnswer>("settings", "list"))).toEqual([]);
     expect((await status()).members.map(({ name }) => name)).toEqual(["n1", "n2", "n3"]);
-    expect([startOf(fourth?.pid ?? 0), startOf(fifth?.pid ?? 0)]).toEqual([null, null]);
+    expect([readStartTime(fourth?.pid ?? 0), readStartTime(fifth?.pid ?? 0)]).toEqual([null, null]);
     expect(operator.instances().map(({ name }) => name)).toEqual(["n1", "n2", "n3"]);
     expect(
       (await operator.json<{ contexts: readonly { endpoints: readonly string[] }[] }>("context", "list")).contexts[0]?.endpoints,
@@ -309,7 +309,7 @@ describe("a cluster in an operator's hands", () => {
     const before = await member("n1");
     await operator.json("node", "drain", "n1");
     expect(await operator.json("node", "shutdown", "n1")).toMatchObject({ name: "n1", left: true });
-    expect(startOf(before.pid ?? 0)).toBeNull();
+    expect(readStartTime(before.pid ?? 0)).toBeNull();
     const view = await status();
     expect(view.members.map(({ name }) => name)).toEqual(["n2", "n3"]);
     expect(view.quorum).toMatchObject({ voters: 2, holds: true });

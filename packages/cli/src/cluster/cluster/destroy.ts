@@ -5,7 +5,7 @@ import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
 import type { Doom, Doomed } from "../cloud/cloud-destroy.ts";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import { forgetCluster } from "../../base/context/contexts.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import { keepSecretForBackups } from "../../base/pki/outliving-secret.ts";
@@ -29,7 +29,7 @@ import { doomedWork } from "./doomed-work.ts";
 export const run: Run = async (call, shell) => {
   const file = call.text("config");
   const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
-  const name = call.args["name"] ?? plan?.name ?? (await contextOf(call, shell)).cluster.name;
+  const name = call.args["name"] ?? plan?.name ?? (await resolveContext(call, shell)).cluster.name;
   if (!/^[a-z0-9][a-z0-9-]{0,62}$/.test(name)) throw new Failure(exit.usage, `${JSON.stringify(name)} is no cluster's name`, "");
   if (plan !== null && plan.name !== name) throw usage(`${file} is the file of ${plan.name}, not of ${name}`, "");
   const bare = clusterFolder(shell.home, name);
@@ -129,9 +129,9 @@ async function destroyInCloud(
   doomed: Doomed,
   { folder, journal, isHere, work }: Ours,
 ): Promise<number> {
-  const { balancersOf, destroyCloud, lookAtDoomed } = await import("../cloud/cloud-destroy.ts");
+  const { balancersOf, destroyCloud, planDestruction } = await import("../cloud/cloud-destroy.ts");
   const { name } = doomed;
-  const doom = await lookAtDoomed(doomed, shell);
+  const doom = await planDestruction(doomed, shell);
   const names = doom.instances.map((instance) => instance.name);
   if (names.length === 0 && call.integer("at-most") === undefined) refuseUnseen(journal, doomed.settings.provider);
   if (call.switched("dry-run")) {
@@ -211,17 +211,17 @@ async function readable(path: string): Promise<Journal | null> {
 }
 
 /** Agents and members. */
-export async function deleteInstances(name: string, folder: ClusterFolder, say: (line: string) => void): Promise<void> {
-  await deleteAll(name, localAgentProvider(name, folder), (line) => say(`agents: ${line}`));
-  await deleteAll(name, localProvider(name, folder), say);
+export async function deleteInstances(name: string, folder: ClusterFolder, report: (line: string) => void): Promise<void> {
+  await deleteAll(name, localAgentProvider(name, folder), (line) => report(`agents: ${line}`));
+  await deleteAll(name, localProvider(name, folder), report);
 }
 
 /** Until two looks in a row find nothing. */
-async function deleteAll(name: string, cloud: CloudProvider, say: (line: string) => void): Promise<void> {
+async function deleteAll(name: string, cloud: CloudProvider, report: (line: string) => void): Promise<void> {
   for (let empty = 0; empty < 2;) {
     const instances = await provider(cloud.compute.list(clusterLabels(name)));
     empty = instances.length === 0 ? empty + 1 : 0;
-    if (instances.length > 0) say(`ending ${instances.map((instance) => instance.name).join(", ")}`);
+    if (instances.length > 0) report(`ending ${instances.map((instance) => instance.name).join(", ")}`);
     await Promise.all(instances.map((instance) => provider(cloud.compute.delete(instance.id))));
   }
 }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { writeJournal, type Journal } from "../../base/home/journal.ts";
-import type { Api, InstanceAnswer, MemberAnswer, NodeAnswer } from "../../base/context/api.ts";
+import type { Api, CloudInstanceAnswer, MemberAnswer, NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
@@ -65,8 +65,10 @@ const answerOf = (node: string, member: number): Partial<MemberAnswer> => ({
   voters: [1, 2, 4],
 });
 
-function machinesOf(nodes: readonly NodeAnswer[]): readonly InstanceAnswer[] {
-  return nodes.map(({ name, address }) => ({ node: name, provider: "hetzner", state: "enrolled", address }) as InstanceAnswer);
+function machinesOf(nodes: readonly NodeAnswer[]): readonly CloudInstanceAnswer[] {
+  return nodes.map(
+    ({ name, address }) => ({ node: name, provider: "hetzner", state: "enrolled", address }) as CloudInstanceAnswer,
+  );
 }
 
 const oldPlaces = [publicOf(1), publicOf(2), publicOf(3)];
@@ -115,7 +117,7 @@ describe("a node that the leader has replaced", () => {
 
   it("is found by what the log says of its machine before the node has joined with it", async () => {
     const nodes = [...rows().slice(0, 2), rowOf("n3", 3, 3, "lost")];
-    const machines = [...machinesOf(nodes).slice(0, 2), { ...machinesOf(rows())[2], state: "running" } as InstanceAnswer];
+    const machines = [...machinesOf(nodes).slice(0, 2), { ...machinesOf(rows())[2], state: "running" } as CloudInstanceAnswer];
     const { members } = await look({ ...twoAnswer, [privateOf(4)]: ["n3", 0] }, nodes, machines);
     expect(members[2]).toMatchObject({ address: privateOf(4), reach: "here" });
   });

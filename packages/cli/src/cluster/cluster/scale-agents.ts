@@ -18,7 +18,7 @@ import { LocalAgents } from "../provision/local-agents.ts";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
-import { noteReleasedMachines } from "./released-machines.ts";
+import { noteAbandonedMachines } from "./abandoned-machines.ts";
 
 export interface AgentChanges {
   readonly count: number;
@@ -49,7 +49,7 @@ export async function scaleAgents(s: Scaling, call: Invocation, count: number): 
   const { answer } = await submitCommand(s, ScaleAgents.of(s.connection.context.cluster.name, { count }));
   const { expected, surplus } = answer as ScaleAgentsAnswer;
   const { releasedMachines } = await clientOf(s.connection.api).managedAgents.list();
-  noteReleasedMachines(
+  noteAbandonedMachines(
     s.shell,
     releasedMachines.filter((name) => surplus.includes(name)),
   );

@@ -2,7 +2,7 @@
  * `aether cluster scale`. The desired size is committed first; then this command makes it so, one node at a time, from what it finds:
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
-import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { ForgetNode } from "@aether/core/internal/cluster/member/commands";
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
@@ -20,7 +20,7 @@ import { saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { drain } from "../node/drain.ts";
 import { followNode } from "../../base/members/row.ts";
-import { releaseNode, shutDown } from "../node/shutdown.ts";
+import { retireLocalNode, shutDown } from "../node/shutdown.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -59,7 +59,7 @@ export const run: Run = async (call, shell) => {
   }
   const connection = await connect(call, shell);
   const { name } = connection.context.cluster;
-  const record = await recordOf(connection, shell.home);
+  const record = await readLocalRecord(connection, shell.home);
   const progress = follow(shell);
   const withinMs = call.duration("timeout") ?? (isMadeHere(record.journal) ? nodeWaitMs : machineWaitMs);
   const scaling: Scaling = { shell, connection, ...record, withinMs, say: (text) => progress.say(text) };
@@ -88,7 +88,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** Only the instances of a cluster in a cloud are managed without the journal: by its leader. */
-async function recordOf(connection: Connection, home: string): Promise<Pick<Scaling, "journal" | "folder">> {
+async function readLocalRecord(connection: Connection, home: string): Promise<Pick<Scaling, "journal" | "folder">> {
   const { name } = connection.context.cluster;
   const folder = clusterFolder(home, name);
   if ((await readJournal(folder.journal)) !== null) return requireJournal(home, name);
@@ -139,7 +139,7 @@ async function scale(s: Scaling, call: Invocation, size: number): Promise<Change
 /** Before the size is committed, and before a drain stops anything. */
 async function refuseLosses(s: Scaling, size: number): Promise<void> {
   const { featureLevel } = await clientOf(s.connection.api).cluster.get({ timeoutMs: s.withinMs });
-  if (featureLevel < agentLevelFirst) return;
+  if (featureLevel < agentFeatureLevelFirst) return;
   const agents = await readAgents(s);
   for (const name of beyond(await presentNodes(s), size)) refuseLoss(agents.get(name));
 }
@@ -181,7 +181,7 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
   }
   s.say(`shutting down ${name}`);
   await shutDown(s.connection.api, name, { force: !joined, reason, withinMs: s.withinMs, say: s.say });
-  if (isLocal(s)) s.journal = await releaseNode(s.shell.home, s.folder, s.journal, name, "delete", s.say);
+  if (isLocal(s)) s.journal = await retireLocalNode(s.shell.home, s.folder, s.journal, name, "delete", s.say);
   else if (s.hosts !== undefined) await s.hosts.remove(name);
   else await (await import("../cloud/cloud-scale.ts")).awaitRemoved(s, name);
   await forgetNode(s, name);
@@ -242,6 +242,6 @@ async function decideNode(s: LocalScaling, row: NodeAnswer, others: readonly Jou
 async function dropLeftovers(s: LocalScaling): Promise<void> {
   const present = new Set((await presentNodes(s)).map((node) => node.name));
   for (const node of s.journal.identity?.nodes ?? []) {
-    if (!present.has(node.name)) s.journal = await releaseNode(s.shell.home, s.folder, s.journal, node.name, "delete", s.say);
+    if (!present.has(node.name)) s.journal = await retireLocalNode(s.shell.home, s.folder, s.journal, node.name, "delete", s.say);
   }
 }

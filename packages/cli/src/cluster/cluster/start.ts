@@ -1,7 +1,7 @@
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
-import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
+import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -19,7 +19,7 @@ const waitMs = 60_000;
 
 /** `aether cluster start`: everything that should run runs, a quorum stands, and nobody lags behind where the leader was. */
 export const run: Run = async (call, shell) => {
-  const context = await contextOf(call, shell);
+  const context = await resolveContext(call, shell);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
   const progress = follow(shell);
   const say = (text: string): void => progress.say(text);
@@ -46,7 +46,7 @@ export const run: Run = async (call, shell) => {
     return names;
   });
   // A start may have given machines in a cloud other addresses.
-  const connection = await connectContext(await contextOf(call, shell));
+  const connection = await connectContext(await resolveContext(call, shell));
   const index = await awaitCaughtUp(connection, shell.home, withinMs, say, call.duration("timeout") === undefined);
   connection.close();
   const agents = await withClusterLock(folder, "cluster start", async () =>
@@ -64,7 +64,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** The names that had to be started. An instance that is missing altogether is made again; it joins with an empty disk. */
-async function startMissing(journal: Journal, folder: ClusterFolder, say: (text: string) => void): Promise<readonly string[]> {
+async function startMissing(journal: Journal, folder: ClusterFolder, report: (text: string) => void): Promise<readonly string[]> {
   const { identity } = journal;
   if (identity === null || !journal.formed) {
     throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
@@ -75,7 +75,7 @@ async function startMissing(journal: Journal, folder: ClusterFolder, say: (text:
   for (const node of identity.nodes) {
     const instance = instances.find((candidate) => candidate.name === node.name);
     if (instance?.state === "running") continue;
-    say(`starting ${node.name}`);
+    report(`starting ${node.name}`);
     // Missing, or never finished being made or deleted: ensure does what is left to do.
     if (instance === undefined || instance.state === "pending" || instance.state === "deleting")
       await provider(cloud.compute.ensure(instanceSpec(journal, identity.clusterId, node, folder)));

@@ -5,8 +5,8 @@ import type { RotationShown } from "@aether/core/internal/identity/rotation/rout
 import { isRunning } from "@aether/core/internal/identity/rotation/transitions";
 import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
-import { renderFleet } from "../cloud/fleet-text.ts";
-import { clientOf, type InstancesAnswer } from "../../base/context/api.ts";
+import { renderCloudInstances } from "../cloud/cloud-instances-text.ts";
+import { clientOf, type CloudInstancesAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { fencesRoute } from "../../fencing/fence/api.ts";
 import { renderFences } from "../../fencing/fence/text.ts";
@@ -18,7 +18,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
+import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -32,10 +32,10 @@ import { countWorkloads, renderWorkloads, type WorkloadCounts } from "./workload
 
 /** `aether cluster status`. Ends with 0 while a quorum stands, also when members are down, and with 5 when none is seen. */
 export const run: Run = async (call, shell) => {
-  if (!call.switched("watch")) return show(await look(call, shell), call, shell, "");
+  if (!call.switched("watch")) return show(await fetchStatus(call, shell), call, shell, "");
   const everyMs = call.duration("interval") ?? 1_000;
   for (;;) {
-    const view = await look(call, shell);
+    const view = await fetchStatus(call, shell);
     show(view, call, shell, shell.outIsTerminal && call.output !== "json" ? clearScreen : "");
     await new Promise((resolve) => setTimeout(resolve, everyMs));
   }
@@ -51,13 +51,13 @@ export type StatusView = ClusterView & {
   readonly workloads?: WorkloadCounts;
   readonly fences?: readonly FenceShown[];
   readonly promotions?: readonly Promotion[];
-  readonly fleet?: InstancesAnswer | null;
+  readonly fleet?: CloudInstancesAnswer | null;
 };
 
 const askMs = 2_000;
 
-async function look(call: Invocation, shell: Shell): Promise<StatusView> {
-  const context = await contextOf(call, shell);
+async function fetchStatus(call: Invocation, shell: Shell): Promise<StatusView> {
+  const context = await resolveContext(call, shell);
   const tenant = await ownTenant(context);
   // Every member would refuse, which looks like a lost quorum.
   if (tenant !== undefined)
@@ -71,7 +71,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
     const [upgrade, seen, backup, workloads, fences, rotation, disruption] = await Promise.all([
       readUpgrade(connection.api, "stale"),
       viewCluster(connection, shell.home),
-      backupsOf(connection),
+      fetchBackups(connection),
       countWorkloads(connection.api, askMs),
       orNull(allItems(connection.api, fencesRoute, { stale: true, timeoutMs: askMs })),
       findRotation(connection.api, askMs),
@@ -97,7 +97,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
       ...(fences !== null && fences.items.length > 0 && { fences: fences.items }),
       ...(promotions.length > 0 && { promotions }),
       ...(expiring.length === 0 ? {} : { expiring }),
-      ...(isInCloud ? { fleet: await fleetOf(connection) } : {}),
+      ...(isInCloud ? { fleet: await fetchCloudInstances(connection) } : {}),
     };
   } finally {
     connection.close();
@@ -118,7 +118,7 @@ async function quorumConfirms({ api }: Connection, { quorum }: ClusterView): Pro
 
 const withQuorum = (view: ClusterView): ClusterView => ({ ...view, quorum: { ...view.quorum, holds: true } });
 
-async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
+async function fetchCloudInstances({ api }: Connection): Promise<CloudInstancesAnswer | null> {
   try {
     return await clientOf(api).instances.list({ query: { consistency: "stale" }, timeoutMs: askMs });
   } catch (error) {
@@ -127,7 +127,7 @@ async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
   }
 }
 
-async function backupsOf(connection: Connection): Promise<BackupsView | null> {
+async function fetchBackups(connection: Connection): Promise<BackupsView | null> {
   try {
     const options = { timeoutMs: askMs };
     const { backups: _listed, ...backup } = await clientOf(connection.api).backups.list({ query: { limit: 1 }, ...options });
@@ -164,7 +164,7 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
     `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}`,
     `${renderWorkloads(view.workloads, paint)}${renderFences(view.fences ?? [], paint)}`,
     `${renderPromotions(view.promotions ?? [], paint)}\n`,
-    view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
+    view.fleet === null || view.fleet === undefined ? "" : renderCloudInstances(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
     renderRunningRotation(view.rotation),
     view.disruption ? `${printable(view.disruption.message)}; no other member is taken down meanwhile\n` : "",

@@ -1,6 +1,6 @@
 import { byRole } from "@aether/cloud/internal/contract/labels";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -11,7 +11,7 @@ import { haltLocalWorkloads, stopLocalAgents } from "../provision/local-agents.t
 
 /** `aether cluster stop`: each member ends gracefully and knows everything it knew when it is started again. */
 export const run: Run = async (call, shell) => {
-  const { cluster } = await contextOf(call, shell);
+  const { cluster } = await resolveContext(call, shell);
   const { journal, folder } = await requireJournal(shell.home, cluster.name);
   const progress = follow(shell);
   const stopped = await withClusterLock(folder, "cluster stop", async () => {

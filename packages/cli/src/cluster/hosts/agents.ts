@@ -1,4 +1,4 @@
-/** `aether cluster scale --agents` on hosts. An agent is an installation like a member's, with a token in place of the enrolment. */
+/** `aether cluster scale --agents` on hosts. An agent is an installation like a member's, with a token in place of the enrollment. */
 import { make as redact } from "effect/Redacted";
 import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
 import { routeOf } from "@aether/cloud/internal/hosts/port-checks";
@@ -6,7 +6,7 @@ import { agentLabels } from "@aether/cloud/internal/contract/labels";
 import { agentAddressOf, agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { agentCloudConfig } from "@aether/node/internal/cluster/enrolment/user-data";
+import { agentCloudConfig } from "@aether/node/internal/cluster/enrollment/user-data";
 import { viewCluster } from "../../base/members/members.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 import { sideBySide } from "../../base/provider/side-by-side.ts";
@@ -15,14 +15,14 @@ import type { Scaling } from "../provision/scaling.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
-import { scriptOf } from "./installer.ts";
+import { renderScript } from "./installer.ts";
 
 /** Chooses and checks the hosts that `count` needs, before the cluster is told of it. */
 export async function prepareAgents(s: Scaling, call: Invocation, count: number): Promise<AgentProvisioner> {
   const { connection, shell } = s;
   const cluster = await HostsCluster.open(connection.context.cluster.name, shell, s.say);
   await removeLeft(s, cluster);
-  const installed = new Set((await installationsOf(cluster)).map(nodeOf));
+  const installed = new Set((await listInstallations(cluster)).map(nodeOf));
   const placed = [...(await readAgents(s)).values()].filter(
     ({ name, standing, duty }) =>
       !isMemberName(name) && duty !== "shutting-down" && (standing === "active" || installed.has(name)),
@@ -38,7 +38,7 @@ export async function prepareAgents(s: Scaling, call: Invocation, count: number)
   return {
     removeLeft: () => removeLeft(s, cluster),
     add: async (names) => {
-      const there = new Set((await installationsOf(cluster)).map(nodeOf));
+      const there = new Set((await listInstallations(cluster)).map(nodeOf));
       const missing = names.filter((name) => !there.has(name));
       for (const host of chosen) await cluster.include(host);
       await sideBySide([...missing.entries()], async ([at, name]) => {
@@ -53,13 +53,13 @@ export async function prepareAgents(s: Scaling, call: Invocation, count: number)
   };
 }
 
-const installationsOf = async ({ instances }: HostsCluster): Promise<readonly Installation[]> =>
+const listInstallations = async ({ instances }: HostsCluster): Promise<readonly Installation[]> =>
   (await onHosts(() => instances.records())).filter((record) => isAgentInstallation(record) && record.abandoned !== true);
 
 /** Also revoked agents, and installations that were broken off: their token is not kept, so they begin anew. */
 async function removeLeft(s: Scaling, cluster: HostsCluster): Promise<void> {
   const rows = await readAgents(s);
-  await sideBySide(await installationsOf(cluster), async (record) => {
+  await sideBySide(await listInstallations(cluster), async (record) => {
     const standing = rows.get(nodeOf(record))?.standing;
     if (standing === "active") return;
     if (standing === "expected" && (await cluster.instances.describe(record)).rawState.startsWith("activ")) return;
@@ -71,7 +71,7 @@ async function install(s: Scaling, cluster: HostsCluster, name: string, host: Ho
   const owner = s.connection.context.cluster;
   s.say(`installing ${name} on ${host.name}`);
   const join = cluster.nodes.map((node) => agentAddressOf(routeOf(host, cluster.hostOf(node))));
-  const userData = redact(scriptOf(agentCloudConfig({ name, join, token: redact(await tokenFor(s, name)) }, null)));
+  const userData = redact(renderScript(agentCloudConfig({ name, join, token: redact(await tokenFor(s, name)) }, null)));
   const key = { cluster: owner.name, node: name, attempt: 1 };
   await onHosts(() =>
     cluster.instances.ensure({ key, name, address: host.peerAddress, labels: agentLabels(owner, name), userData }),

@@ -2,7 +2,7 @@
 import { isAgentInstallation, nodeOf } from "@aether/cloud/internal/hosts/installations";
 import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -10,7 +10,7 @@ import { onHosts } from "../../base/provider/hosts-access.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 
 export const run: Run = async (call, shell) => {
-  const { instances, folder } = await HostsCluster.open((await contextOf(call, shell)).cluster.name, shell);
+  const { instances, folder } = await HostsCluster.open((await resolveContext(call, shell)).cluster.name, shell);
   const { name, login } = await onHosts(async () => instances.hostNamed(call.arg("host")));
   const removed = await withClusterLock(folder, "host clean", async () => {
     const record = (await onHosts(() => instances.records())).find(({ host }) => host === name);

@@ -10,7 +10,7 @@ import { readJournal } from "../../base/home/journal.ts";
 import { Steps } from "../provision/steps.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { providerFor } from "../../base/provider/provider-call.ts";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import { clusterFolder, fileDefault } from "../../base/home/home.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -24,7 +24,7 @@ export const run: Run = async (call, shell) => {
   const file = call.text("config") ?? (call.text("context") === undefined && existsSync(fileDefault) ? fileDefault : undefined);
   const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
   if (plan !== null) await decideIdentity(plan, call.arg("host"), shell);
-  const cluster = await HostsCluster.open(plan?.name ?? (await contextOf(call, shell)).cluster.name, shell);
+  const cluster = await HostsCluster.open(plan?.name ?? (await resolveContext(call, shell)).cluster.name, shell);
   const { instances } = cluster;
   const host = await onHosts(async () => instances.hostNamed(call.arg("host")));
   const node = cluster.nodes.find((one) => one.host?.name === host.name);

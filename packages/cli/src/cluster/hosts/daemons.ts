@@ -12,10 +12,15 @@ import type { Context } from "../../base/context/contexts.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 
-type Say = (text: string) => void;
+type ReportProgress = (text: string) => void;
 
 /** Starts all that can be started, and then fails if a member could not. A host that is off is switched on by its power_command. */
-export async function startDaemons(hosts: HostInstances, journal: Journal, say: Say, warn = say): Promise<readonly string[]> {
+export async function startDaemons(
+  hosts: HostInstances,
+  journal: Journal,
+  report: ReportProgress,
+  warn = report,
+): Promise<readonly string[]> {
   if (!journal.formed)
     throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
   const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
@@ -32,13 +37,13 @@ export async function startDaemons(hosts: HostInstances, journal: Journal, say: 
       const hint = `switch the machine on: its node starts with it. If it is lost for good: aether node replace ${name}`;
       throw new Failure(exit.notReady, `${name} cannot be started: ${instance.facts["silence"]}`, hint);
     }
-    say(`starting ${name}`);
+    report(`starting ${name}`);
     await start(hosts, instance);
     return [name];
   });
   const stopped = instances.filter((one) => isAgentInstallation(one) && one.state !== "running");
   const agents = await sideBySide(stopped, async (instance) => {
-    say(`starting ${instance.name}`);
+    report(`starting ${instance.name}`);
     try {
       await start(hosts, instance);
       return [instance.name];
@@ -55,7 +60,12 @@ const start = (hosts: HostInstances, { id, rawState }: Instance): Promise<void> 
   onHosts((signal) => (rawState === "off" ? hosts.power(id, "start", signal) : hosts.service(id, "start")));
 
 /** Stops none unless it can stop all that are seen running: half a cluster has lost its quorum for nothing. */
-export async function stopDaemons(hosts: HostInstances, journal: Journal, say: Say, warn: Say): Promise<readonly string[]> {
+export async function stopDaemons(
+  hosts: HostInstances,
+  journal: Journal,
+  report: ReportProgress,
+  warn: ReportProgress,
+): Promise<readonly string[]> {
   const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
   const beyond = instances.find(({ rawState }) => rawState === "listening");
   if (beyond !== undefined) {
@@ -66,7 +76,7 @@ export async function stopDaemons(hosts: HostInstances, journal: Journal, say: S
     if (rawState === "unreachable") warn(`${name} may still run: ${facts["silence"]}`);
   const running = instances.filter(({ rawState }) => rawState.startsWith("activ"));
   const names = running.map(({ name }) => name);
-  if (names.length > 0) say(`stopping ${names.join(", ")}`);
+  if (names.length > 0) report(`stopping ${names.join(", ")}`);
   await sideBySide(running, ({ id }) => onHosts(() => hosts.service(id, "stop")));
   return names;
 }
@@ -77,12 +87,12 @@ export async function awaitNodes(
   context: Context,
   nodes: readonly JournalNode[],
   withinMs: number,
-  say: Say,
+  report: ReportProgress,
 ): Promise<void> {
   const connection = await connectContext(context);
   try {
     const dialled = nodes.map((node) => ({ ...node, address: dialOf(node) }));
-    await awaitDaemons(makeHostsProvider(hosts), connection, dialled, context.cluster.name, withinMs, say);
+    await awaitDaemons(makeHostsProvider(hosts), connection, dialled, context.cluster.name, withinMs, report);
   } finally {
     connection.close();
   }

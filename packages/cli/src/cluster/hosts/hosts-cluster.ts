@@ -6,7 +6,7 @@ import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/in
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { compareConfigurations } from "@aether/core/internal/config/changes";
 import { repeatedKey } from "@aether/core/internal/config/hosts-rules";
-import { hostOf, type Host, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { toHost, type Host, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { requireJournal } from "../../base/provider/local-cluster.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -18,7 +18,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { Installer, pasteHint } from "./installer.ts";
 import { saveEndpoints } from "./inventory-change.ts";
-import { chooseHosts, entryOf, hostOfNode } from "./placement.ts";
+import { chooseHosts, parseHostEntry, hostOfNode } from "./placement.ts";
 import { refuseUnfit } from "./preflight.ts";
 
 type Role = "member" | "agent";
@@ -28,25 +28,25 @@ const isInUse: Selection = ({ abandoned }) => abandoned !== true;
 export class HostsCluster {
   readonly folder: ClusterFolder;
   readonly #shell: Shell;
-  readonly #say: (text: string) => void;
+  readonly #report: (text: string) => void;
   #journal: Journal & { readonly hosts: HostsSettings };
 
   private constructor(
     shell: Shell,
     folder: ClusterFolder,
     journal: Journal & { readonly hosts: HostsSettings },
-    say: (text: string) => void,
+    report: (text: string) => void,
   ) {
     this.#shell = shell;
     this.folder = folder;
     this.#journal = journal;
-    this.#say = say;
+    this.#report = report;
   }
 
-  static async open(name: string, shell: Shell, say: (text: string) => void = () => undefined): Promise<HostsCluster> {
+  static async open(name: string, shell: Shell, report: (text: string) => void = () => undefined): Promise<HostsCluster> {
     const { journal, folder } = await requireJournal(shell.home, name);
     const { hosts, provider } = journal;
-    if (hosts !== undefined) return new HostsCluster(shell, folder, { ...journal, hosts }, say);
+    if (hosts !== undefined) return new HostsCluster(shell, folder, { ...journal, hosts }, report);
     const hint =
       provider === "local"
         ? "aether cluster start brings back a lost node"
@@ -71,7 +71,7 @@ export class HostsCluster {
     const { inventory, nodePort } = this.#journal.hosts;
     const named = inventory.find(({ name, login }) => name === text || login === text);
     if (named !== undefined) return named;
-    const host = hostOf(entryOf(text), nodePort);
+    const host = toHost(parseHostEntry(text), nodePort);
     return inventory.find((known) => repeatedKey(host, [known]) !== null) ?? host;
   }
 
@@ -124,7 +124,7 @@ export class HostsCluster {
     role: Role = "member",
   ): Promise<void> {
     if (role === "member") await this.installer();
-    this.#say(`checking ${hosts.map(({ name }) => name).join(", ")}`);
+    this.#report(`checking ${hosts.map(({ name }) => name).join(", ")}`);
     const members = this.nodes.filter(({ name }) => answering.includes(name)).map((node) => this.hostOf(node));
     await refuseUnfit(this.instances, { hosts, members, ignored, role, warn: (text) => this.#warn(text) });
   }
@@ -163,20 +163,20 @@ export class HostsCluster {
     await this.#write(nodes);
   }
 
-  /** Installs and enrols a node that is placed. It then joins by itself. */
+  /** Installs and enrolls a node that is placed. It then joins by itself. */
   async bringUp(node: JournalNode, withinMs: number): Promise<void> {
     const host = this.hostOf(node);
     const installer = await this.installer();
-    this.#say(`installing ${node.name} on ${host.name}`);
+    this.#report(`installing ${node.name} on ${host.name}`);
     await installer.install(node);
-    this.#say(host.login === null ? pasteHint(host) : `enrolling ${node.name}`);
+    this.#report(host.login === null ? pasteHint(host) : `enrolling ${node.name}`);
     await installer.enrol(node, this.nodes, withinMs);
   }
 
   /** Starts or stops the node's daemon. Its host may be dead, so a failure is only told. */
   async service(node: string, verb: "start" | "stop"): Promise<void> {
     for (const { id, host } of await this.#recordsOf(node, isInUse)) {
-      this.#say(`${verb === "stop" ? "stopping" : "starting"} ${node} on ${host}`);
+      this.#report(`${verb === "stop" ? "stopping" : "starting"} ${node} on ${host}`);
       const done = await this.instances.service(id, verb).catch(asAnswer);
       if (done instanceof CloudFailure) this.#warn(`cannot ${verb} ${node} on ${host}: ${done.message}`);
     }
@@ -191,7 +191,7 @@ export class HostsCluster {
   async vacate(node: string, which: Selection): Promise<void> {
     const { instances } = this;
     for (const record of await this.#recordsOf(node, which)) {
-      this.#say(`removing ${node} from ${record.host}`);
+      this.#report(`removing ${node} from ${record.host}`);
       const removed = await instances.delete(record.id).catch(asAnswer);
       if (!(removed instanceof CloudFailure)) continue;
       await instances.abandon(record);

@@ -64,15 +64,15 @@ async function provision(b: Bootstrap, hosts: HostInstances, { nodes }: Identity
 async function start(b: Bootstrap, hosts: HostInstances, identity: Identity): Promise<Did<Identity>> {
   const { nodes } = identity;
   const { journal } = b.steps;
-  const say = (text: string): void => b.steps.say(text);
-  if (journal.formed) await startDaemons(hosts, journal, say);
+  const report = (text: string): void => b.steps.say(text);
+  if (journal.formed) await startDaemons(hosts, journal, report);
   else {
     const installer = await Installer.open(hosts, journal, b.folder, b.secret);
     const byHand = nodes.map((node) => hostOfNode(hosts.options.settings, node)).find(({ login }) => login === null);
-    say(byHand === undefined ? "enrolling" : `see: aether host command ${byHand.name}`);
+    report(byHand === undefined ? "enrolling" : `see: aether host command ${byHand.name}`);
     await sideBySide(nodes, (node) => installer.enrol(node, nodes, b.waitMs));
   }
-  await awaitNodes(hosts, identity.context, nodes, b.waitMs, say);
+  await awaitNodes(hosts, identity.context, nodes, b.waitMs, report);
   return { result: identity, detail: `answers from ${counted(nodes.length, "daemon")}` };
 }
 

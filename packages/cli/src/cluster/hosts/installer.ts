@@ -1,4 +1,4 @@
-/** Makes nodes on hosts, with the files and the enrolment that a cloud's machine gets. */
+/** Makes nodes on hosts, with the files and the enrollment that a cloud's machine gets. */
 import { make as redact, type Redacted } from "effect/Redacted";
 import { bookKeys, specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { Installation } from "@aether/cloud/internal/hosts/installations";
@@ -10,15 +10,15 @@ import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrolment/joins";
-import { enrol, EnrolmentFailed } from "@aether/node/internal/cluster/enrolment/provisioner";
-import { aetherdLine, parseBundleUrl } from "@aether/node/internal/cluster/enrolment/start-script";
+import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
+import { enroll, EnrollmentFailed } from "@aether/node/internal/cluster/enrollment/provisioner";
+import { aetherdLine, parseBundleUrl } from "@aether/node/internal/cluster/enrollment/start-script";
 import {
   anyReleaseConfig,
   cloudConfigFor,
   withMemberAgent,
   type CloudConfig,
-} from "@aether/node/internal/cluster/enrolment/user-data";
+} from "@aether/node/internal/cluster/enrollment/user-data";
 import type { Journal, JournalNode } from "../../base/home/journal.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -59,14 +59,14 @@ export class Installer {
     const bundle = hostOfNode(settings, node).login === null ? parseBundleUrl(settings.bundleUrl ?? "") : null;
     const joinFile = this.#joins.joinFileOf(attemptOf(node));
     const spec = { ...this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" }), address: node.address };
-    const olderScript = scriptOf(cloudConfigFor(joinFile, bundle, 1));
+    const olderScript = renderScript(cloudConfigFor(joinFile, bundle, 1));
     const older = { ...spec, userData: redact(olderScript) };
     // An installation that an older command began must keep its digest.
     if (this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
     // What is yet to be fetched cannot be asked now.
     if (bundle !== null)
-      return { ...spec, userData: redact(scriptOf(withMemberAgent(anyReleaseConfig(joinFile, bundle), this.#hasAgents))) };
-    const script = scriptOf(withMemberAgent(cloudConfigFor(joinFile, bundle, 2), this.#hasAgents));
+      return { ...spec, userData: redact(renderScript(withMemberAgent(anyReleaseConfig(joinFile, bundle), this.#hasAgents))) };
+    const script = renderScript(withMemberAgent(cloudConfigFor(joinFile, bundle, 2), this.#hasAgents));
     return { ...spec, userData: redact(`if ${knowsJoin}; then\n${script}\nelse\n${olderScript}\nfi`) };
   }
 
@@ -82,9 +82,9 @@ export class Installer {
     const joinBundle = this.#joins.identityOf({ node: node.name, member: node.member, advertise: node.address, seeds });
     const identity = { ...joinBundle, configuration: { ...joinBundle.configuration, routes: host.routes } };
     try {
-      return await enrol({ address: host.address, joinFile: this.#joins.joinFileOf(attemptOf(node)), identity, withinMs });
+      return await enroll({ address: host.address, joinFile: this.#joins.joinFileOf(attemptOf(node)), identity, withinMs });
     } catch (error) {
-      if (!(error instanceof EnrolmentFailed)) throw error;
+      if (!(error instanceof EnrollmentFailed)) throw error;
       throw new Failure(error.fault === "unreachable" ? exit.notReady : exit.failed, error.message, await this.#hintFor(host));
     }
   }
@@ -103,7 +103,7 @@ export class Installer {
 
 const knowsJoin = `${aetherdLine([])} --help </dev/null | grep -q -e --join`;
 
-export const scriptOf = ({ write_files: files, runcmd }: CloudConfig): string =>
+export const renderScript = ({ write_files: files, runcmd }: CloudConfig): string =>
   [
     ...files.map(({ path, permissions, content }) => `if [ ! -e ${path} ]; then ${writeFile(path, permissions, content)}fi`),
     ...runcmd.map((words) => words.map(quoted).join(" ")),

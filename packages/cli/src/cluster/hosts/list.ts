@@ -1,7 +1,7 @@
 /** `aether host list`: the inventory, and what is installed on each host. */
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { sideBySide } from "../../base/provider/side-by-side.ts";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -22,7 +22,7 @@ interface Row {
 }
 
 export const run: Run = async (call, shell) => {
-  const { instances } = await HostsCluster.open((await contextOf(call, shell)).cluster.name, shell);
+  const { instances } = await HostsCluster.open((await resolveContext(call, shell)).cluster.name, shell);
   const records = await onHosts(() => instances.records());
   const hosts = await sideBySide(instances.options.settings.inventory, async ({ name, address, login, zone }): Promise<Row> => {
     const record = records.find(({ host }) => host === name);

@@ -38,7 +38,7 @@ export function hostOfNode({ inventory }: HostsSettings, node: JournalNode): Hos
 }
 
 /** The entry of `[[hosts]]` that `--host [USER@]ADDRESS` stands for. */
-export function entryOf(text: string): { readonly address: string; readonly login?: string } {
+export function parseHostEntry(text: string): { readonly address: string; readonly login?: string } {
   if (text.includes(",")) throw usage("--host takes one machine", "repeat it for each: --host admin@alpha --host admin@beta");
   const address = text.slice(text.lastIndexOf("@") + 1).replace(/^\[(.*)\]$/, "$1");
   const login = text.slice(0, text.lastIndexOf("@") + 1) + address;

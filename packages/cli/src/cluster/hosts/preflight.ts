@@ -32,19 +32,19 @@ export async function refuseUnfit(
   const checks = await onHosts(() => checkHosts(instances, hosts, members, role));
   const broken = checks.filter(({ ok, check }) => !ok && !(ignored.includes("all") ? names : ignored).includes(check));
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
-  for (const warning of warnings) warn(`${textOf(warning)}; ${warning.hint}`);
-  if (broken.length > 0) throw refusalOf(broken);
+  for (const warning of warnings) warn(`${formatCheck(warning)}; ${warning.hint}`);
+  if (broken.length > 0) throw preflightFailure(broken);
   const told = warnings.length === 0 ? "" : `, ${counted(warnings.length, "warning")}`;
   return `${counted(hosts.length, "host")}, ${counted(checks.length - warnings.length, "check")} passed${told}`;
 }
 
-const textOf = ({ host, check, detail }: HostCheck): string => `${host}, ${check}: ${detail}`;
+const formatCheck = ({ host, check, detail }: HostCheck): string => `${host}, ${check}: ${detail}`;
 
-function refusalOf(broken: readonly HostCheck[]): Failure {
+function preflightFailure(broken: readonly HostCheck[]): Failure {
   const names = [...new Set(broken.map(({ check }) => check))];
   const flags = names.map((name) => `--ignore-check "${name}"`).join(" ");
   const way = names.some((name) => binding.includes(name)) ? "" : `; to go on all the same: ${flags}`;
-  const message = [`${counted(broken.length, "check")} failed`, ...broken.map(textOf)].join("\n  ");
+  const message = [`${counted(broken.length, "check")} failed`, ...broken.map(formatCheck)].join("\n  ");
   const hints = new Set([...broken.flatMap(({ hint }) => hint || []), `no host was changed${way}`]);
   return new Failure(exit.failed, message, [...hints].join("\n      "));
 }

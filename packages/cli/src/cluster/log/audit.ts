@@ -56,7 +56,7 @@ async function addPages(
   proof: ChainProof,
   from: number,
   to: number,
-  say: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<Disproof | null> {
   for (let next = from; next <= to;) {
     const limit = Math.min(pageEntries, to - next + 1);
@@ -65,7 +65,7 @@ async function addPages(
       throw new Failure(exit.failed, `there are no entries from ${next} on, though ${to} is applied`, "");
     const wrong = proof.add(page);
     if (wrong !== null) return wrong;
-    say(`verified up to ${page.to} of ${to}`);
+    report(`verified up to ${page.to} of ${to}`);
     next = page.to + 1;
   }
   return null;

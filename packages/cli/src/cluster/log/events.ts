@@ -21,7 +21,7 @@ const aheadChars = 64 * 1024;
 
 /** `aether events`: what is held, from an index or a time, about one thing, or as it comes. With -o json one entry a line. */
 export const run: Run = async (call, shell) => {
-  const query = queryOf(call);
+  const query = parseQuery(call);
   const connection = await connect(call, shell);
   try {
     const thing = query.thing === undefined ? undefined : await storedThing(connection.api, query.thing, shell);
@@ -49,7 +49,7 @@ export async function show(api: Api, query: Query, onEntry: Reading["onEntry"], 
   };
   // The start is fixed here: whatever happens to a connection later, every entry from there on is asked for.
   const held = await heldSpan(api);
-  const start = await startOf(api, held, query);
+  const start = await findStartIndex(api, held, query);
   if (start === null && held.from > 1) onGap(held.from);
   const next = await readSpan(api, { from: start ?? held.from, to: held.to }, reading);
   // The feed is silent about a mistyped noun; the history names it.
@@ -75,7 +75,7 @@ async function warnOfNoun(api: Api, noun: string, shell: Shell): Promise<void> {
 }
 
 /** The latest start that a flag names. Null when more is wanted than the log holds. */
-async function startOf(api: Api, held: Span, { from, sinceMs, last, thing, follow }: Query): Promise<number | null> {
+async function findStartIndex(api: Api, held: Span, { from, sinceMs, last, thing, follow }: Query): Promise<number | null> {
   if (follow && (from ?? sinceMs ?? last) === undefined) return held.to + 1;
   let start = from ?? null;
   const rest = (): Span => ({ from: Math.max(held.from, start ?? 0), to: held.to });
@@ -86,7 +86,7 @@ async function startOf(api: Api, held: Span, { from, sinceMs, last, thing, follo
   return last === undefined ? start : ((await startOfLast(api, rest(), last, thing)) ?? start);
 }
 
-function queryOf(call: Invocation): Query {
+function parseQuery(call: Invocation): Query {
   const [thing, since, from] = [call.text("for"), call.text("since"), call.integer("from-index")];
   if (thing !== undefined) parseThing(thing);
   const sinceMs = since === undefined ? undefined : parseMoment(since, Date.now(), "start");

@@ -21,26 +21,26 @@ export interface Reading {
 
 const pageEntries = 10_000;
 
-function pathOf(parameters: Readonly<Record<string, string | number | boolean | undefined>>): string {
+function buildFeedPath(parameters: Readonly<Record<string, string | number | boolean | undefined>>): string {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined);
   return `${apiPaths.feeds.events}?${given.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&")}`;
 }
 
 /** The entry at an index, or the oldest, and the newest index of the member that answered. */
-async function lookAt(api: Api, from?: number): Promise<{ entry?: EntryAnswer; newest: number }> {
+async function fetchEntry(api: Api, from?: number): Promise<{ entry?: EntryAnswer; newest: number }> {
   const seen: { entry?: EntryAnswer; newest: number } = { newest: 0 };
   const onLine = (entry: EntryAnswer): boolean => {
     seen.entry ??= entry;
     return true;
   };
   const onOpen = (headers: IncomingHttpHeaders): void => void (seen.newest = Number(headers["aether-index"]));
-  await api.lines({ path: () => pathOf({ from, limit: 1 }), from: 0, onOpen, onLine });
+  await api.lines({ path: () => buildFeedPath({ from, limit: 1 }), from: 0, onOpen, onLine });
   return seen;
 }
 
 /** What the log holds now. */
 export async function heldSpan(api: Api): Promise<Span> {
-  const { entry, newest } = await lookAt(api);
+  const { entry, newest } = await fetchEntry(api);
   return { from: entry?.index ?? newest + 1, to: newest };
 }
 
@@ -49,7 +49,7 @@ export async function startOfTime(api: Api, span: Span, timeMs: number): Promise
   let [low, high] = [span.from, span.to + 1];
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const { entry } = await lookAt(api, middle);
+    const { entry } = await fetchEntry(api, middle);
     if (entry !== undefined && entry.at < timeMs) low = middle + 1;
     else high = middle;
   }
@@ -89,7 +89,7 @@ export async function readSpan(api: Api, span: Span, { thing, onEntry, onGap }: 
   };
   while (state.next <= span.to) {
     const limit = Math.min(pageEntries, span.to + 1 - state.next);
-    await api.lines({ path: (from) => pathOf({ from, limit, for: thing }), from: state.next, onOpen, onLine });
+    await api.lines({ path: (from) => buildFeedPath({ from, limit, for: thing }), from: state.next, onOpen, onLine });
     if (!state.wanted) return null;
     // After a broken connection the member that answers may be one that has less.
     if (state.lines < limit) return Math.max(state.next, Math.min(state.newest, span.to) + 1);
@@ -103,7 +103,7 @@ export async function followFrom(api: Api, start: number, { thing, onEntry }: Re
   let connections = 0;
   try {
     await api.lines({
-      path: (from) => pathOf({ from, for: thing, follow: true, progress: true }),
+      path: (from) => buildFeedPath({ from, for: thing, follow: true, progress: true }),
       from: start,
       endless: true,
       onOpen: (_headers, endpoint) => words.connected(endpoint, next, connections++ > 0),
@@ -115,7 +115,7 @@ export async function followFrom(api: Api, start: number, { thing, onEntry }: Re
   } catch (error) {
     if (!(error instanceof Failure) || error.reason !== "not_ready") throw error;
     // Members of the first release end a feed of compacted entries without saying why; a plain read says it.
-    const cause: unknown = await api.call("GET", pathOf({ from: next, limit: 1 })).catch((refusal: unknown) => refusal);
+    const cause: unknown = await api.call("GET", buildFeedPath({ from: next, limit: 1 })).catch((refusal: unknown) => refusal);
     if (cause instanceof Failure && cause.reason === "compacted") throw cause;
     throw new Failure(error.code, `no member continues the events from index ${next}`, words.resume(next), error.reason);
   }

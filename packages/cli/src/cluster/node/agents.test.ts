@@ -9,7 +9,7 @@ import { renderTable } from "../../base/terminal/table.ts";
 import { showAgentLog } from "./agent-logs.ts";
 import { nodeColumns } from "./columns.ts";
 import { drain } from "./drain.ts";
-import { profileOf } from "../../base/nodes/profile.ts";
+import { parseProfileFlags } from "../../base/nodes/profile.ts";
 import { confirmRevocation } from "./revoke.ts";
 import { renderSample, sortedBy, topColumns, type TopRow } from "./top-text.ts";
 import { NodeWatch } from "./watch.ts";
@@ -96,7 +96,8 @@ it("a list shows a lost agent beside its living member, and the roles beside a l
   );
 });
 
-const limit = (flag: string, value: string) => profileOf({ text: (name) => (name === flag ? value : undefined) }, []).limits;
+const limit = (flag: string, value: string) =>
+  parseProfileFlags({ text: (name) => (name === flag ? value : undefined) }, []).limits;
 
 it("limits are read with their units", () => {
   expect(["2G", "2gb", "1.5 GiB", "512Mi"].map((text) => limit("max-disk", text).diskBytes)).toEqual([

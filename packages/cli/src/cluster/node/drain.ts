@@ -1,6 +1,6 @@
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import { connect } from "../../base/context/connection.ts";
-import { requireLevel } from "../../base/context/require-level.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -58,7 +58,7 @@ export interface DrainOptions {
 /** Resolves with the duty reached: decommissioned, or draining when detached. */
 export async function drain(api: Api, name: string, options: DrainOptions): Promise<string> {
   const { reason, deadlineMs } = options;
-  if (deadlineMs !== undefined) await requireLevel(api, 6, "--deadline");
+  if (deadlineMs !== undefined) await requireFeatureLevel(api, 6, "--deadline");
   if (!options.detached) await options.evacuation?.begin();
   await askDuty(api, name, "drain", { reason, deadlineMs });
   if (options.detached) return "draining";

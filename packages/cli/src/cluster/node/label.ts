@@ -5,7 +5,7 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { profileFlags } from "../../base/terminal/flags.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { labelsText, limitsText, profileOf } from "../../base/nodes/profile.ts";
+import { labelsText, limitsText, parseProfileFlags } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 
 const isRemoval = (word: string): boolean => /^[^=]+-$/.test(word);
@@ -17,7 +17,7 @@ export const run: Run = (call, shell) => {
     throw usage("nothing to change: give KEY=VALUE, KEY- or a flag", "see: aether node label --help");
   const remove = words.filter(isRemoval).map((word) => word.slice(0, -1));
   const body = {
-    ...profileOf(
+    ...parseProfileFlags(
       call,
       words.filter((word) => !isRemoval(word)),
     ),

@@ -9,12 +9,12 @@ import { clearScreen, rowsOnScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable } from "../../base/terminal/table.ts";
 import { contactText, dutyText, nodeColumns } from "./columns.ts";
-import { filterOf, readNodes } from "../../base/nodes/roster.ts";
+import { parseNodeFilter, readNodes } from "../../base/nodes/roster.ts";
 import { NodeWatch, type NodeChange } from "./watch.ts";
 
 /** `aether node list`: the rows, as a quorum confirms them. */
 export const run: Run = async (call, shell) => {
-  const filter = filterOf(call, call.text("role") ?? "all");
+  const filter = parseNodeFilter(call, call.text("role") ?? "all");
   const connection = await connect(call, shell);
   try {
     if (call.switched("watch")) await watch(new NodeWatch(connection.api, filter, call.switched("stale")), call, shell);
@@ -39,7 +39,7 @@ async function watch(list: NodeWatch, call: Invocation, shell: Shell): Promise<v
   const lineOf = changeLines(call.output === "wide");
   for await (const changes of list.changes((text) => shell.err(`note: ${text}\n`))) {
     if (call.output === "json") shell.out(changes.map((change) => `${JSON.stringify(change)}\n`).join(""));
-    else if (shell.outIsTerminal) shell.out(clearScreen + screenOf([...list.nodes.values()], call, shell));
+    else if (shell.outIsTerminal) shell.out(clearScreen + renderScreen([...list.nodes.values()], call, shell));
     else shell.out(changes.toSorted(membersFirst).map(lineOf).join(""));
     await shell.drained();
   }
@@ -48,7 +48,7 @@ async function watch(list: NodeWatch, call: Invocation, shell: Shell): Promise<v
 const isWell = (node: NodeAnswer): boolean => dutyText(node) === "on-duty" && contactText(node) === "reachable";
 
 /** When not all fit, those that need attention come first. */
-function screenOf(nodes: readonly NodeAnswer[], call: Invocation, shell: Shell): string {
+function renderScreen(nodes: readonly NodeAnswer[], call: Invocation, shell: Shell): string {
   const [sorted, room] = [nodes.toSorted(membersFirst), rowsOnScreen(shell)];
   const well = sorted.filter(isWell);
   const shown = nodes.length <= room ? sorted : [...sorted.filter((node) => !isWell(node)), ...well].slice(0, room);

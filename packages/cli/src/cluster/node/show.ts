@@ -1,7 +1,7 @@
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import type { NodeAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
-import { readFence, readLevels } from "../../fencing/fence/api.ts";
+import { readFence, readFenceLevels } from "../../fencing/fence/api.ts";
 import { levelsFacts, nextText, stateText } from "../../fencing/fence/text.ts";
 import { newestEntries } from "../../base/history/newest-entries.ts";
 import { renderEntry } from "../log/render.ts";
@@ -31,7 +31,8 @@ export const run: Run = async (call, shell) => {
   });
   const history = (await Promise.all(histories)).flat().toSorted((a, b) => a.entry.index - b.entry.index);
   const { instances, reserved } = (node.agent && (await orNull(readCarried(connection.api, name)))) ?? {};
-  const [fence, fencing] = (await orNull(Promise.all([readFence(connection.api, name), readLevels(connection.api, name)]))) ?? [];
+  const [fence, fencing] =
+    (await orNull(Promise.all([readFence(connection.api, name), readFenceLevels(connection.api, name)]))) ?? [];
   connection.close();
   if (call.output === "json") {
     shell.out(
@@ -40,7 +41,7 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   const facts = {
-    ...factsOf(node),
+    ...describeNode(node),
     ...(fencing && levelsFacts(fencing)),
     ...(fence && fence.waitsFor !== null && { fence: stateText(fence), next: nextText(fence) }),
   };
@@ -54,7 +55,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** An empty value has no line. */
-const factsOf = (node: NodeAnswer): Record<string, string> => ({
+const describeNode = (node: NodeAnswer): Record<string, string> => ({
   node: node.name,
   roles: node.roles.join(", "),
   member: node.member === 0 ? "" : String(node.member),

@@ -57,11 +57,11 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   const node = await untilLeft(connection.api, name, options);
-  const isOwnBox = node?.member === 0 && node.agent?.managed === false;
-  const confirmed = isOwnBox ? await hasConfirmed(connection.api, node) : undefined;
+  const isOwnHost = node?.member === 0 && node.agent?.managed === false;
+  const confirmed = isOwnHost ? await hasConfirmed(connection.api, node) : undefined;
   if (call.switched("force")) await noteSingletons(connection.api, name, progress.tell);
   connection.close();
-  if (!isOwnBox) await releaseLocal(shell, connection.context.cluster.name, name, options.say);
+  if (!isOwnHost) await cleanUpLocalNode(shell, connection.context.cluster.name, name, options.say);
   progress.end();
   const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
   printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
@@ -148,16 +148,16 @@ async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<bool
 }
 
 /** What this computer keeps of a node that has left; nothing where the cluster is not managed from here. */
-async function releaseLocal(shell: Shell, cluster: string, name: string, say: (text: string) => void): Promise<void> {
+async function cleanUpLocalNode(shell: Shell, cluster: string, name: string, report: (text: string) => void): Promise<void> {
   const { home } = shell;
   const journal = await readJournal(clusterFolder(home, cluster).journal);
   // In a cloud the leader removes the machine of a node that has left.
   if (journal === null || journal.cloud !== undefined) return;
   const folder = clusterFolder(home, cluster, journal.settings.dataDir);
   await withClusterLock(folder, `release ${name}`, async () => {
-    if (journal.hosts === undefined) return void (await releaseNode(home, folder, journal, name, "stop", say));
+    if (journal.hosts === undefined) return void (await retireLocalNode(home, folder, journal, name, "stop", report));
     const { HostsCluster } = await import("../hosts/hosts-cluster.ts");
-    await (await HostsCluster.open(cluster, shell, say)).retire(name);
+    await (await HostsCluster.open(cluster, shell, report)).retire(name);
   });
 }
 
@@ -165,19 +165,19 @@ async function releaseLocal(shell: Shell, cluster: string, name: string, say: (t
  * The process of a node that has left ends by itself, and is stopped if it does not; journal and context forget the node, and
  * with "delete" its instance and data go too. The caller holds the cluster's lock; resolves with the journal as written.
  */
-export async function releaseNode(
+export async function retireLocalNode(
   home: string,
   folder: ClusterFolder,
   journal: Journal,
   name: string,
   then: "stop" | "delete",
-  say: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<Journal> {
   const cloud = localProvider(journal.name, folder);
   const instances = await provider(cloud.compute.list(clusterLabels(journal.name)));
   const instance = instances.find((candidate) => candidate.name === name);
   if (instance !== undefined) {
-    say(`waiting for the process of ${name} to end`);
+    report(`waiting for the process of ${name} to end`);
     if (instance.state === "running")
       await endsByItself(() => provider(cloud.compute.awaitState(instance.id, ["failed"], endsWithin)));
     await provider(cloud.compute.power(instance.id, "stop-graceful"));

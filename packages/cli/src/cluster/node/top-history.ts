@@ -8,7 +8,7 @@ import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
-import { spanOf } from "../../base/terminal/span.ts";
+import { parseSpanFlag } from "../../base/terminal/span.ts";
 
 const bars = "▁▂▃▄▅▆▇█";
 const twoWeeksMs = 14 * 86_400_000;
@@ -18,7 +18,7 @@ export const showHistory: Run = async (call, shell) => {
   const given = call.args["node"];
   if (given === undefined) throw usage("the history is of one node", "for example: aether node top n1 --history");
   if (call.switched("watch")) throw usage("--watch does not go with the history", "for charts that move: aether dashboard");
-  const lastMs = spanOf("since", call.text("since") ?? "1h", twoWeeksMs);
+  const lastMs = parseSpanFlag("since", call.text("since") ?? "1h", twoWeeksMs);
   const read = async ({ api }: Connection) => clientOf(api).telemetry.series(await nodeNamed(api, given), { query: { lastMs } });
   const series = await withFeature("histories of telemetry", call, shell, read, 5);
   shell.out(call.output === "json" ? `${JSON.stringify(series)}\n` : historyText(series, shell.columns ?? 100));

@@ -95,13 +95,13 @@ export function topColumns(paint: Paint): readonly Column<TopRow>[] {
 /** All of one node's sample. */
 export function renderSample(row: TopRow, paint: Paint): string {
   const fault = row.fault === undefined ? [] : [printable(row.fault)];
-  const facts = { node: [row.name], fault, age: [ageText(row)], ...(row.telemetry && factsOf(row.telemetry, barIn(paint))) };
+  const facts = { node: [row.name], fault, age: [ageText(row)], ...(row.telemetry && listFacts(row.telemetry, barIn(paint))) };
   return Object.entries(facts)
     .flatMap(([key, lines]) => lines.map((line, at) => `${(at === 0 ? key : "").padEnd(13)}${line}\n`))
     .join("");
 }
 
-function factsOf(t: Telemetry, bar: (value: Reading<number>) => string): Record<string, readonly string[]> {
+function listFacts(t: Telemetry, bar: (value: Reading<number>) => string): Record<string, readonly string[]> {
   const { cpu, load, memory, versions, omitted } = t;
   return {
     system: [
@@ -117,17 +117,17 @@ function factsOf(t: Telemetry, bar: (value: Reading<number>) => string): Record<
     memory: [`${bar(measures.memory(t))} of ${bytes(memory.totalBytes)}, committed ${bytes(memory.committedBytes)}`],
     swap: [`${bytes(memory.swapFreeBytes)} free of ${bytes(memory.swapTotalBytes)}`],
     bandwidth: [rate(memory.bandwidthBytesPerSecond)],
-    disks: linesOf(
+    disks: formatReadings(
       t.disks,
       omitted.disks,
       (disk) => `${bar(diskPercent(disk))} of ${bytes(disk.totalBytes)}  ${printable(`${disk.mount} (${disk.type})`)}`,
     ),
-    temperature: linesOf(
+    temperature: formatReadings(
       t.temperatures,
       omitted.temperatures,
       (one) => `${degrees(one.celsius)}  ${printable(one.sensor)}, critical ${degrees(one.criticalCelsius)}`,
     ),
-    wear: linesOf(
+    wear: formatReadings(
       t.wear,
       omitted.wear,
       (one) => `${bar(one.usedPercent)}  ${printable(one.device)}${one.failing === true ? "  FAILING" : ""}`,
@@ -135,7 +135,7 @@ function factsOf(t: Telemetry, bar: (value: Reading<number>) => string): Record<
   };
 }
 
-function linesOf<T>(list: Reading<readonly T[]>, omitted: number, line: (item: T) => string): readonly string[] {
+function formatReadings<T>(list: Reading<readonly T[]>, omitted: number, line: (item: T) => string): readonly string[] {
   if (list === unknown) return [unknown];
   return list.length === 0 ? ["none"] : [...list.map(line), ...(omitted > 0 ? [`… and ${omitted} more`] : [])];
 }

@@ -12,7 +12,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { clearScreen, rowsOnScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable } from "../../base/terminal/table.ts";
-import { filterOf, readActiveAgents } from "../../base/nodes/roster.ts";
+import { parseNodeFilter, readActiveAgents } from "../../base/nodes/roster.ts";
 import { showHistory } from "./top-history.ts";
 import { renderSample, sortedBy, topColumns, type TopRow } from "./top-text.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
@@ -26,15 +26,15 @@ export const run: Run = (call, shell) =>
 
 const showNewest: Run = (call, shell) =>
   withAgents(call, shell, async ({ api }) => {
-    const look = async (): Promise<void> => {
+    const refresh = async (): Promise<void> => {
       const rows = await withSamples(api, await chosenNodes(api, call));
       shell.out(render(sortedBy(rows, call.text("sort") ?? "cpu"), call, shell));
       await shell.drained();
     };
-    await look();
+    await refresh();
     while (call.switched("watch")) {
       await sleep(everyMs);
-      await look().catch((error: unknown) => {
+      await refresh().catch((error: unknown) => {
         if (!isOutage(error)) throw error;
         shell.err(`note: ${error.message}; still trying\n`);
       });
@@ -44,7 +44,7 @@ const showNewest: Run = (call, shell) =>
 
 async function chosenNodes(api: Api, call: Invocation): Promise<readonly NodeAnswer[]> {
   const given = call.args["node"];
-  if (given === undefined) return readActiveAgents(api, filterOf(call, "agent"));
+  if (given === undefined) return readActiveAgents(api, parseNodeFilter(call, "agent"));
   const node = await readNode(api, await nodeNamed(api, given));
   if (node.agent?.left === false && !node.agent.revoked) return [node];
   throw new Failure(exit.notFound, `node ${node.name} has no agent that could measure it`, `aether node show ${node.name}`);

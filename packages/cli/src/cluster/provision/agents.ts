@@ -1,6 +1,6 @@
 /** What every provider asks of the cluster when it makes and removes agents. */
 import { readFile } from "node:fs/promises";
-import { agentLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevelFirst } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { DrainAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
@@ -25,8 +25,8 @@ export interface AgentProvisioner {
 }
 
 export function refuseWithoutAgents({ name, featureLevel }: ClusterAnswer): void {
-  if (featureLevel >= agentLevelFirst) return;
-  const message = `agents need feature level ${agentLevelFirst}, and ${name} is at ${featureLevel}`;
+  if (featureLevel >= agentFeatureLevelFirst) return;
+  const message = `agents need feature level ${agentFeatureLevelFirst}, and ${name} is at ${featureLevel}`;
   throw new Failure(exit.rejected, message, "aether cluster upgrade, then: aether cluster upgrade --finalize");
 }
 

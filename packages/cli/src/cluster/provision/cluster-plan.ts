@@ -21,7 +21,7 @@ import type { KnownRemote } from "../../base/repository/place.ts";
 import { provider, providerFor } from "../../base/provider/provider-call.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { readAuthorities } from "../../base/pki/authority-file.ts";
-import { keptSecret, sourcesOf } from "../../base/pki/cluster-secret.ts";
+import { keptSecret, referenceSources } from "../../base/pki/cluster-secret.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { usage, type Failure } from "../../base/terminal/failure.ts";
 import { refuseOtherKind } from "../../base/terminal/file-kind.ts";
@@ -68,17 +68,17 @@ const standIn = "a-secret-to-be-resolved";
 export async function readClusterFile(file: string, shell: Shell): Promise<Did<ClusterPlan>> {
   const text = await readText(file);
   refuseOtherKind(file, text, "cluster file");
-  const parsed = parseClusterFile(text, sourcesOf(shell));
+  const parsed = parseClusterFile(text, referenceSources(shell));
   const plain =
     "ok" in parsed
       ? parsed
       : parseClusterFile(text, { env: shell.env, readSecret: () => undefined, fromProvider: () => standIn });
-  if ("errors" in plain) throw invalid(file, faultsOf(parsed));
-  const plan = planOf(file, text, await withAuthorities(plain.ok));
+  if ("errors" in plain) throw invalid(file, parseErrors(parsed));
+  const plan = buildPlan(file, text, await withAuthorities(plain.ok));
   return { result: plan, detail: `${plan.name}: ${counted(plan.size, "node")}, provider ${plain.ok.cloud.provider}` };
 }
 
-const faultsOf = (parsed: ClusterFileParsed): readonly ConfigError[] => ("errors" in parsed ? parsed.errors : []);
+const parseErrors = (parsed: ClusterFileParsed): readonly ConfigError[] => ("errors" in parsed ? parsed.errors : []);
 
 const readText = (file: string): Promise<string> =>
   readTextFile(file, { what: "the cluster file", hint: "aether cluster init writes one to begin with", decode: decodeToml });
@@ -96,7 +96,7 @@ async function withAuthorities(c: ClusterConfiguration): Promise<ClusterConfigur
   return { ...c, backup: { ...c.backup, remoteCa: await readAuthorities(remoteCa, "[backup] remote_ca") } };
 }
 
-function planOf(file: string, text: string, c: ClusterConfiguration): ClusterPlan {
+function buildPlan(file: string, text: string, c: ClusterConfiguration): ClusterPlan {
   // Members have another current folder.
   const backup = { ...c.backup, path: c.backup.path === null ? null : resolve(c.backup.path) };
   return {
@@ -154,7 +154,7 @@ export interface KnownSecrets {
 }
 
 export function knownSecrets(plan: ClusterPlan, shell: Shell): KnownSecrets {
-  const parsed = parseClusterFile(plan.text, { ...sourcesOf(shell), fromProvider: () => standIn });
+  const parsed = parseClusterFile(plan.text, { ...referenceSources(shell), fromProvider: () => standIn });
   if ("errors" in parsed) throw invalid(plan.file, parsed.errors);
   const known = (secret: Redacted | null) => (secret !== null && reveal(secret).includes(standIn) ? "elsewhere" : secret);
   const { security, backup } = parsed.ok;
@@ -163,18 +163,18 @@ export function knownSecrets(plan: ClusterPlan, shell: Shell): KnownSecrets {
 
 /** What of the file's references is found nowhere, the provider included; all of them. */
 export async function missingSecrets(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<readonly ConfigError[]> {
-  return faultsOf(parseClusterFile(plan.text, await resolvedSources(plan, folder, shell)));
+  return parseErrors(parseClusterFile(plan.text, await resolvedSources(plan, folder, shell)));
 }
 
 /** The remote that the file names, with its token; in a step after the secrets were found to be there. */
-export async function remoteOf(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<KnownRemote | null> {
+export async function resolveRemote(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<KnownRemote | null> {
   const parsed = parseClusterFile(plan.text, await resolvedSources(plan, folder, shell));
   return "ok" in parsed ? { ...parsed.ok.backup, remoteCa: plan.settings.backup?.remoteCa ?? null } : null;
 }
 
 /** With what the provider keeps of what is found nowhere else; its refusal names every one that is missing. */
 async function resolvedSources(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<ReferenceSources> {
-  const sources = sourcesOf(shell);
+  const sources = referenceSources(shell);
   if (plan.cloud === null) return sources;
   const wanted = new Map<string, SecretReference>();
   const note = (ref: SecretReference): string => {

@@ -32,7 +32,7 @@ export async function createIdentity(b: Bootstrap, secret: Redacted): Promise<Di
   if (identity === null) throw new Error("the identity was just written");
   const authority = await openAuthority(folder.pki, identity.clusterId, plan.name, reveal(secret));
   let issued = (await issuePeople(authority, ownName(shell.env))) ? 2 : 0;
-  // Another machine makes its own key, and gets its certificate when it enrols.
+  // Another machine makes its own key, and gets its certificate when it enrolls.
   const local = steps.journal.provider === "local" ? identity.nodes : [];
   for (const node of local) if (await issueMember(authority, node.name)) issued += 1;
   const context = contextFor(steps.journal, authority);

@@ -28,7 +28,7 @@ export async function preflight(plan: ClusterPlan, cloud: CloudProvider): Promis
 }
 
 /** An unreadable list is an error and never "none": that would provision twice. */
-export async function lookForCluster(b: Bootstrap, from: BackupPlace | null): Promise<Did<null>> {
+export async function findExistingCluster(b: Bootstrap, from: BackupPlace | null): Promise<Did<null>> {
   const { steps, plan } = b;
   const journal = steps.journal;
   const instances = await provider(b.provider.compute.list(clusterLabels(plan.name)));

@@ -2,7 +2,7 @@
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { makeFolder } from "@aether/cloud/internal/local/durable-file";
-import { memberSettingsOf } from "@aether/core/internal/config/member-settings";
+import { parseMemberSettings } from "@aether/core/internal/config/member-settings";
 import { inspectFolder, isEnvironment } from "@aether/store/internal/log/folder";
 import {
   type FolderReport,
@@ -12,7 +12,7 @@ import {
 } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { chooseAddresses } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
 import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/home/home.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -40,7 +40,7 @@ export const dataFolder = (folder: ClusterFolder, node: string): string => join(
 export async function findDisk(call: Invocation, shell: Shell, node: string): Promise<FoundDisk> {
   const given = call.text("data-dir");
   if (given !== undefined) return findBrought(resolve(given), shell, node);
-  const context = await contextOf(call, shell);
+  const context = await resolveContext(call, shell);
   const name = context.cluster.name;
   const journal = await readJournal(clusterFolder(shell.home, name).journal);
   const hint = "a disk that was brought from elsewhere is named by its path: --data-dir PATH";
@@ -94,7 +94,7 @@ async function findBrought(source: string, shell: Shell, node: string): Promise<
     throw new Failure(exit.usage, `${source} is not the data folder of a member`, hint);
   }
   const clusterId = found.state === "formatted" ? found.identity.clusterId : null;
-  const journal = clusterId === null ? null : await journalOf(shell.home, clusterId);
+  const journal = clusterId === null ? null : await findJournal(shell.home, clusterId);
   if (journal !== null) {
     const folder = clusterFolder(shell.home, journal.name, journal.settings.dataDir);
     const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.id === clusterId) ?? null;
@@ -103,7 +103,7 @@ async function findBrought(source: string, shell: Shell, node: string): Promise<
   return findUnknown(source, shell, node);
 }
 
-async function journalOf(home: string, clusterId: string): Promise<Journal | null> {
+async function findJournal(home: string, clusterId: string): Promise<Journal | null> {
   const names = await readdir(clustersFolder(home)).catch(() => []);
   for (const name of names) {
     const journal = await readJournal(clusterFolder(home, name).journal);
@@ -114,9 +114,9 @@ async function journalOf(home: string, clusterId: string): Promise<Journal | nul
 
 /** Nothing here knows the cluster: its own rows say its name and how it was configured. */
 async function findUnknown(source: string, shell: Shell, node: string): Promise<FoundDisk> {
-  const report = await lookInto(source, shell.home);
+  const report = await inspectCopy(source, shell.home);
   const cluster = report.cluster.name;
-  const settings = settingsOf(report.configuration);
+  const settings = parseSettings(report.configuration);
   const folder = clusterFolder(shell.home, cluster);
   const there = await readJournal(folder.journal);
   if (there !== null && there.identity?.clusterId !== report.cluster.old) {
@@ -140,14 +140,14 @@ async function findUnknown(source: string, shell: Shell, node: string): Promise<
 }
 
 /** What a folder holds, found out on a copy that is thrown away. */
-async function lookInto(source: string, home: string): Promise<FolderReport> {
+async function inspectCopy(source: string, home: string): Promise<FolderReport> {
   await makeFolder(home, 0o700);
-  const aside = await mkdtemp(join(home, ".look-"));
+  const scratch = await mkdtemp(join(home, ".look-"));
   try {
     const now = Date.now();
     const request = {
       source,
-      target: aside,
+      target: scratch,
       clusterId: "0".repeat(32),
       address: null,
       actor: { name: "operator", role: "operator" },
@@ -157,7 +157,7 @@ async function lookInto(source: string, home: string): Promise<FolderReport> {
     await looked.discard();
     return looked.report;
   } finally {
-    await rm(aside, { recursive: true, force: true });
+    await rm(scratch, { recursive: true, force: true });
   }
 }
 
@@ -191,8 +191,8 @@ function unusableDisk({
 }
 
 /** How the cluster was configured, from its row. Ports and folders were another computer's, and secrets play no part here. */
-function settingsOf(configuration: unknown): Journal["settings"] {
-  const settings = memberSettingsOf({ ...(configuration as object | null), backup: {} });
+function parseSettings(configuration: unknown): Journal["settings"] {
+  const settings = parseMemberSettings({ ...(configuration as object | null), backup: {} });
   if (settings === null)
     throw new Failure(exit.failed, "the cluster's own configuration cannot be read", "use the build that wrote it");
   const { raft, history } = settings;

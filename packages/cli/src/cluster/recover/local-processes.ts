@@ -11,7 +11,7 @@ import type { ProcessOf } from "./old-members.ts";
 /** A daemon that was started by hand, by another user or in a container is in no record, and its data folder is open all the same. */
 export function localProcesses(cluster: string, folder: ClusterFolder): ProcessOf {
   const listed = provider(localProvider(cluster, folder).compute.list(clusterLabels(cluster)));
-  const look = async (name: string): Promise<string | null> => {
+  const probe = async (name: string): Promise<string | null> => {
     const pid = (await listed).find((instance) => instance.name === name)?.facts["pid"];
     if (pid !== undefined) return `runs as process ${pid}, and does not listen`;
     const data = dataFolder(folder, name);
@@ -22,10 +22,10 @@ export function localProcesses(cluster: string, folder: ClusterFolder): ProcessO
     }
   };
   // Two looks at a folder at once would take each other for its daemon.
-  const looks = new Map<string, Promise<string | null>>();
+  const probes = new Map<string, Promise<string | null>>();
   return (name) => {
-    const begun = looks.get(name) ?? look(name);
-    looks.set(name, begun);
+    const begun = probes.get(name) ?? probe(name);
+    probes.set(name, begun);
     return begun;
   };
 }

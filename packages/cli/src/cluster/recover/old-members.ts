@@ -2,7 +2,7 @@
  * Who of an old cluster may still live. A recovery from one disk is for a quorum that is lost for good, and this is what can be seen of that.
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
-import { lookAtAddress } from "@aether/node/internal/cluster/client/look-at-address";
+import { probeAddress } from "@aether/node/internal/cluster/client/probe-address";
 import { clientOf, type MemberAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
@@ -109,7 +109,7 @@ async function seeOne(
     if (answer.node === name) return { seen: answer };
     return doubt(`may be elsewhere: ${answer.node} answers at its address ${address}`);
   }
-  const presence = await lookAtAddress(address, old.clusterId);
+  const presence = await probeAddress(address, old.clusterId);
   switch (presence.is) {
     case "nobody":
       return process();
@@ -151,8 +151,8 @@ export function refuseLiving(old: OldMembers, seen: readonly Seen[], cluster: st
   );
 }
 
-/** @deprecated Null does not mean that nobody is there: use `lookAtAddress`. */
+/** @deprecated Null does not mean that nobody is there: use `probeAddress`. */
 export async function memberNameAt(address: string, clusterId: string): Promise<string | null> {
-  const presence = await lookAtAddress(address, clusterId);
+  const presence = await probeAddress(address, clusterId);
   return presence.is === "member" ? presence.name : null;
 }

@@ -6,12 +6,12 @@ import { resolve } from "node:path";
 import { finishRecovery, type FolderReport, type PreparedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { FolderBusy } from "@aether/store/internal/log/errors";
 import type { Journal } from "../../base/home/journal.ts";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/home/home.ts";
 import { ownName } from "../../base/pki/person.ts";
 import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { disksBeside, findDisk, type FoundDisk, recoverable } from "./found-disk.ts";
-import { goOn, type Recovery } from "./go-on.ts";
+import { resumeRecovery, type Recovery } from "./resume.ts";
 import { localProcesses } from "./local-processes.ts";
 import { settleDoubts } from "./lost-members.ts";
 import { refuseLiving, observeOldMembers, type OldMembers, type Seen, type Observations } from "./old-members.ts";
@@ -56,7 +56,7 @@ async function findUnfinished(call: Invocation, shell: Shell, node: string): Pro
   const given = call.text("data-dir");
   const names =
     given === undefined
-      ? [(await contextOf(call, shell)).cluster.name]
+      ? [(await resolveContext(call, shell)).cluster.name]
       : await readdir(clustersFolder(shell.home)).catch(() => []);
   for (const name of names) {
     const journal = await readRecoverJournal(clusterFolder(shell.home, name));
@@ -82,7 +82,7 @@ async function begin(call: Invocation, shell: Shell, node: string): Promise<Reco
     try {
       checkNode(prepared.report, node);
       const { answers, doubts } = await refuseUnless(disk, reportedMembers(prepared.report, disk.journal), node);
-      await sayWhat(call, shell, disk, prepared.report, answers);
+      await printReport(call, shell, disk, prepared.report, answers);
       const left = doubts.filter(({ name }) => !settled.some((one) => one.name === name));
       await settleDoubts(call, shell, disk.cluster, left);
       await confirm(call, shell, prepared.report);
@@ -126,7 +126,7 @@ async function refuseUnless(disk: FoundDisk, old: OldMembers, node: string): Pro
   return { answers, doubts: doubts.filter(({ name }) => name !== node) };
 }
 
-async function sayWhat(
+async function printReport(
   call: Invocation,
   shell: Shell,
   disk: FoundDisk,
@@ -194,7 +194,7 @@ function carryOn(
     const parts = prepared ?? (await recoverable(requestOf({ source, target, address }, identity.clusterId, shell)));
     return { report: parts.report, retired: await parts.commit() };
   };
-  return goOn({ shell, folder, journal, withinMs: call.duration("timeout") ?? waitMs, place });
+  return resumeRecovery({ shell, folder, journal, withinMs: call.duration("timeout") ?? waitMs, place });
 }
 
 async function finishMoving(target: string, clusterId: string) {

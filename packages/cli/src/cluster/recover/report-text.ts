@@ -29,7 +29,7 @@ export function reportText(r: FolderReport, now: number): string {
   return lines.map(([title, text]) => `  ${title.padEnd(room)}  ${text}\n`).join("");
 }
 
-export interface Surroundings {
+export interface RecoveryEnvironment {
   /** Other members that answer, as far as their logs reach. */
   readonly answers: readonly { readonly node: string; readonly member: number; readonly last: number }[];
   /** Others whose data folders of the old cluster are on this computer. */
@@ -41,7 +41,7 @@ export interface Surroundings {
 /** What should make somebody hesitate who is about to end a cluster. */
 export function recoveryNotes(
   r: Pick<FolderReport, "node" | "member" | "upTo" | "voters" | "others">,
-  s: Surroundings,
+  s: RecoveryEnvironment,
 ): readonly string[] {
   const notes = s.answers
     .filter(({ last }) => last > r.upTo)

@@ -6,14 +6,14 @@ import type { Run } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { homePath, readTextFile } from "../../base/terminal/text-file.ts";
-import { keyOf, setAndShow } from "./setting.ts";
+import { parseKey, setAndShow } from "./setting.ts";
 import { parseValue, shorten } from "./value-text.ts";
 
 /** `aether setting set KEY VALUE|@FILE|-`. */
 export const run: Run = async (call, shell) => {
-  const key = keyOf(call);
-  const text = await textOf(call.arg("value"), shell);
-  const value = call.switched("string") ? text : valueOf(key, text, shell);
+  const key = parseKey(call);
+  const text = await readValueText(call.arg("value"), shell);
+  const value = call.switched("string") ? text : parseSettingValue(key, text, shell);
   const connection = await connect(call, shell);
   try {
     return await setAndShow(connection.api, call, shell, key, value);
@@ -23,7 +23,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** A file's last line end is not part of the value: `settings get` prints one. */
-async function textOf(given: string, shell: Shell): Promise<string> {
+async function readValueText(given: string, shell: Shell): Promise<string> {
   if (given !== "-" && !/^@./s.test(given)) return given;
   if (given === "-" && shell.inIsTerminal) shell.err("type the value, then Ctrl-D\n");
   const hint = `a value has at most 64 KiB; text that begins with @ is written as JSON: '"@text"'`;
@@ -31,7 +31,7 @@ async function textOf(given: string, shell: Shell): Promise<string> {
   return text.replace(/\r?\n$/, "");
 }
 
-function valueOf(key: string, text: string, shell: Shell): unknown {
+function parseSettingValue(key: string, text: string, shell: Shell): unknown {
   // A threshold can only be a number, so 0.80 means 0.8.
   if (thresholdOf(key) !== undefined && /^\d\.\d{1,15}$/.test(text)) return Number(text);
   const note = (words: string): void => shell.err(`note: ${words}\n`);

@@ -15,7 +15,7 @@ export const settingsRoute: ListRoute<SettingAnswer> = { path: apiPaths.settings
 export const settingPath = (key: string): string => apiPaths.settings.get(key);
 
 /** The argument KEY. Throws a Failure when no setting can be called so. */
-export function keyOf(call: Invocation): string {
+export function parseKey(call: Invocation): string {
   const key = call.arg("key");
   if (settingKey.pattern.test(key)) return key;
   throw usage(`"${shorten(key)}" is not a valid key`, `a key has ${settingKey.expected}`);

@@ -1,6 +1,6 @@
 /** `aether alert threshold set|unset`. That warning stays below critical is the cluster's own rule. */
 import { thresholdOf, thresholds, type Threshold } from "@aether/core/internal/cluster/setting/thresholds";
-import { scopeOf } from "../../monitoring/alerts/scope.ts";
+import { parseScope } from "../../monitoring/alerts/scope.ts";
 import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
@@ -13,7 +13,7 @@ import { suggest } from "../../base/terminal/suggest.ts";
 import { setAndShow, writeOptions } from "./setting.ts";
 
 export const run: Run = async (call, shell) => {
-  const [{ key }, scope, value] = [thresholdNamed(call), scopeOf(call), shareOf(call.arg("value"))];
+  const [{ key }, scope, value] = [thresholdNamed(call), parseScope(call), shareOf(call.arg("value"))];
   if (call.arg("value").trim() === "" || !(value >= 0 && value <= 1)) {
     throw usage(`${key} ${call.arg("value")}: a share from 0 to 1 is expected, or 0% to 100%`, `three quarters is 0.75 or 75%`);
   }
@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
 
 /** For all nodes it sets the default, so that the list keeps its six lines. */
 export const unset: Run = async (call, shell) => {
-  const [{ key, default: value }, scope] = [thresholdNamed(call), scopeOf(call)];
+  const [{ key, default: value }, scope] = [thresholdNamed(call), parseScope(call)];
   if (scope === undefined) return setForAll(call, shell, key, value);
   return withAlerts(async (api) => {
     const { index } = await clientOf(api).thresholds.unset(scope, key, writeOptions(call));

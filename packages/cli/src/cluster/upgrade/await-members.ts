@@ -11,7 +11,7 @@ const patienceMs = 10_000;
 export async function awaitMembers(
   connection: Connection,
   home: string,
-  say: (text: string) => void,
+  report: (text: string) => void,
   onMissing?: (view: ClusterView) => Promise<void>,
 ): Promise<ClusterView> {
   const until = performance.now() + patienceMs;
@@ -26,7 +26,7 @@ export async function awaitMembers(
         `${view.name} has no quorum, as seen from here`,
         "aether cluster status shows who is missing",
       );
-    say(`waiting for ${missing.join(", ") || "a leader"}`);
+    report(`waiting for ${missing.join(", ") || "a leader"}`);
     await onMissing?.(view);
     await sleep(250);
   }

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
 import { version as ownVersion } from "@aether/node/internal/base/process/version";
-import { bundleBytesMax, sha256Of, unpack } from "@aether/node/internal/cluster/upgrade/archive";
+import { bundleBytesMax, hashFile, unpack } from "@aether/node/internal/cluster/upgrade/archive";
 import { releaseOf } from "../../base/bundle/bundle-files.ts";
 import { makeBundle, ownBundleParts } from "../../base/bundle/bundle.ts";
 import type { MemberView } from "../../base/members/members.ts";
@@ -24,7 +24,7 @@ export interface Archive {
 }
 
 export interface Bundle {
-  readonly release: Release;
+  readonly release: AetherRelease;
   /** Made or fetched when a member first needs it. */
   readonly archive: () => Promise<Archive>;
 }
@@ -34,14 +34,14 @@ const whereFrom = "the version that you want makes one with: aether cloud bundle
 export class Bundles {
   readonly #connection: Connection;
   readonly #env: Shell["env"];
-  readonly #say: (text: string) => void;
+  readonly #report: (text: string) => void;
   #scratch: string | undefined;
   #files = 0;
 
-  constructor(connection: Connection, env: Shell["env"], say: (text: string) => void) {
+  constructor(connection: Connection, env: Shell["env"], report: (text: string) => void) {
     this.#connection = connection;
     this.#env = env;
-    this.#say = say;
+    this.#report = report;
   }
 
   /** A value of --to. A version may stand for several bundles, one for each platform. */
@@ -50,7 +50,7 @@ export class Bundles {
     if (releaseIdPattern.test(version) && !/\.t?gz$/i.test(text)) return this.ofVersion(version, members);
     if (!/^[a-z][a-z0-9+]*:\/\//i.test(text)) return [await this.#ofFile(resolve(text), text)];
     const file = this.#newPath();
-    await download(text, file, this.#env, this.#say);
+    await download(text, file, this.#env, this.#report);
     return [await this.#ofFile(file, "the download")];
   }
 
@@ -58,7 +58,7 @@ export class Bundles {
     return {
       release: releaseOf(ownBundleParts()),
       archive: this.#made(async (file) => {
-        this.#say("packing the bundle");
+        this.#report("packing the bundle");
         await makeBundle(file, 1);
       }),
     };
@@ -79,9 +79,9 @@ export class Bundles {
     throw new Failure(exit.notFound, message, "name its bundle, as a file or a URL: aether cluster upgrade --to FILE");
   }
 
-  #heldBy({ name, address }: MemberView, release: Release): Bundle {
+  #heldBy({ name, address }: MemberView, release: AetherRelease): Bundle {
     const fetch = async (file: string): Promise<void> => {
-      this.#say(`fetching ${release.version} from ${name}`);
+      this.#report(`fetching ${release.version} from ${name}`);
       const bytes = await this.#connection.member(address ?? "").bytes(apiPaths.bundles.download(release.id));
       await pipeline(bytes, createWriteStream(file)).catch((error: Error) => {
         throw new Failure(exit.failed, `${release.version} was not fetched from ${name}: ${error.message}`, "run this again");
@@ -98,7 +98,7 @@ export class Bundles {
     };
     if (!found.isFile()) refuse("it is not a file");
     if (found.size > bundleBytesMax) refuse(`it has more than ${bundleBytesMax >> 20} MiB`);
-    this.#say(`verifying ${name}`);
+    this.#report(`verifying ${name}`);
     const folder = this.#newPath();
     const archive = await describe(file);
     const release = await unpack(createReadStream(file), folder).catch((error: Error) => refuse(error.message));
@@ -127,6 +127,6 @@ export class Bundles {
 
 const describe = async (file: string): Promise<Archive> => ({
   file,
-  sha256: await sha256Of(file),
+  sha256: await hashFile(file),
   bytes: (await stat(file)).size,
 });

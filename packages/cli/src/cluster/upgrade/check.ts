@@ -14,10 +14,10 @@ import { awayIn, awaitMembers } from "./await-members.ts";
 export async function checkBundle(file: string, call: Invocation, shell: Shell): Promise<number> {
   const connection = await connect(call, shell);
   const progress = follow(shell);
-  const say = (text: string): void => progress.say(text);
+  const report = (text: string): void => progress.say(text);
   try {
-    const view = await awaitMembers(connection, shell.home, say);
-    const [bundle] = await new Bundles(connection, shell.env, say).named(file, view.members);
+    const view = await awaitMembers(connection, shell.home, report);
+    const [bundle] = await new Bundles(connection, shell.env, report).named(file, view.members);
     if (bundle === undefined) throw new Error("a name gives a bundle, or fails");
     progress.end();
     const { release } = bundle;

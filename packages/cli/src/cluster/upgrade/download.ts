@@ -2,15 +2,15 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { open } from "@aether/cloud/internal/http/outbound";
-import { parseBundleUrl } from "@aether/node/internal/cluster/enrolment/start-script";
-import { bundleBytesMax, sha256Of } from "@aether/node/internal/cluster/upgrade/archive";
+import { parseBundleUrl } from "@aether/node/internal/cluster/enrollment/start-script";
+import { bundleBytesMax, hashFile } from "@aether/node/internal/cluster/upgrade/archive";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 const silenceMs = 30_000;
 const redirectsMax = 5;
 
-export async function download(text: string, file: string, env: Shell["env"], say: (text: string) => void): Promise<void> {
+export async function download(text: string, file: string, env: Shell["env"], report: (text: string) => void): Promise<void> {
   const bundle = parseBundleUrl(text.replace(/#.*$/, (digest) => digest.toLowerCase()));
   if (bundle === null || !URL.canParse(bundle.url))
     throw usage(
@@ -24,7 +24,7 @@ export async function download(text: string, file: string, env: Shell["env"], sa
     let bytes = 0;
     for await (const chunk of chunks) {
       bytes += chunk.length;
-      say(`downloading ${shown}: ${(bytes >> 23) * 8} MiB`);
+      report(`downloading ${shown}: ${(bytes >> 23) * 8} MiB`);
       yield chunk;
     }
   }
@@ -34,7 +34,7 @@ export async function download(text: string, file: string, env: Shell["env"], sa
     const hint = "check the URL, or fetch the file yourself: aether cluster upgrade --to FILE";
     throw new Failure(exit.failed, `${shown} was not downloaded: ${(error as Error).message}`, hint);
   }
-  const sha256 = await sha256Of(file);
+  const sha256 = await hashFile(file);
   if (sha256 !== bundle.sha256)
     throw new Failure(
       exit.rejected,

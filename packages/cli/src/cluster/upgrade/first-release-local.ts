@@ -23,14 +23,16 @@ export async function onThisComputer(home: string, cluster: string, { name, pid 
   const releases = releasesOf(folder, name);
   return {
     check: async () =>
-      (await programOf(pid)) === null ? [`${name} cannot go back: the files of ${firstReleaseId} have been replaced`] : [],
-    stage: async (bundles, say) => {
+      (await findRunningProgram(pid)) === null
+        ? [`${name} cannot go back: the files of ${firstReleaseId} have been replaced`]
+        : [],
+    stage: async (bundles, report) => {
       const { release, archive } = bundleFor(bundles, name, ownPlatform);
       const full = await lackOfRoom(releases);
       if (full !== null) throw refused(full);
       const file = (await releases.find(release.id)) === null ? (await archive()).file : null;
-      say(`${name}: unpacking and testing the bundle`);
-      const old = await programOf(pid);
+      report(`${name}: unpacking and testing the bundle`);
+      const old = await findRunningProgram(pid);
       try {
         if (file !== null) await stageBundle(releases, file, release.id);
         if (old !== null) await preserve(releases, { ...firstRelease(ownPlatform), node: old.version }, old, release);
@@ -72,7 +74,7 @@ async function power(cluster: string, folder: ClusterFolder, name: string, actio
 }
 
 /** Of a running daemon, while the file that it was started from is still that version. `version` is Node's. */
-async function programOf(pid: number | undefined): Promise<(ProgramFiles & { readonly version: string }) | null> {
+async function findRunningProgram(pid: number | undefined): Promise<(ProgramFiles & { readonly version: string }) | null> {
   try {
     const node = `/proc/${pid}/exe`;
     const daemon = (await readFile(`/proc/${pid}/cmdline`, "utf8")).split("\0").find((word) => word.endsWith("aetherd.js"));

@@ -1,10 +1,10 @@
 /** Members of 0.1.0 on machines: their folder of releases is written over the person's own ssh, and /opt/aether is replaced once. */
 import { createReadStream } from "node:fs";
-import { hostOf } from "@aether/core/internal/config/hosts-settings";
+import { toHost } from "@aether/core/internal/config/hosts-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { firstRelease, firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { bundleMark, paths } from "@aether/node/internal/cluster/enrolment/start-script";
+import { bundleMark, paths } from "@aether/node/internal/cluster/enrollment/start-script";
 import { nothingSelected, parseSelection } from "@aether/node/internal/cluster/upgrade/folder";
 import type { MemberView } from "../../base/members/members.ts";
 import { onHosts, ownLogins } from "../../base/provider/hosts-access.ts";
@@ -26,7 +26,7 @@ exec 9<"$(dirname "$home")"
 flock 9
 `;
 
-const lookScript = `[ -f "$home/aetherd.js" ] || fail "there is no $home/aetherd.js"
+const inspectScript = `[ -f "$home/aetherd.js" ] || fail "there is no $home/aetherd.js"
 [ "$(df -Pk "$home" | awk 'NR == 2 { print $4 }')" -ge 786432 ] || fail "less than 768 MiB of its disk are free"
 uname -m`;
 
@@ -70,7 +70,7 @@ rm -rf "$home.old"`;
 
 export function overSsh(env: Shell["env"], user: string | undefined, { name, address }: MemberView): Route {
   const { host = "", port = 0 } = parseAddress(address ?? "") ?? {};
-  const machine = { ...hostOf({ address: host }, port), name, login: `${user}@${host}` };
+  const machine = { ...toHost({ address: host }, port), name, login: `${user}@${host}` };
   const run = async (script: string, args: readonly string[] = [], input?: string): Promise<string> => {
     const whole = `set -- ${args.map(quoted).join(" ")}\n${preamble}${script}`;
     if (user !== undefined)
@@ -81,12 +81,12 @@ export function overSsh(env: Shell["env"], user: string | undefined, { name, add
     throw new Failure(exit.rejected, `${name} runs ${firstReleaseId}, which can be upgraded only over ssh`, hint);
   };
   return {
-    check: () => run(lookScript).then(() => []),
-    stage: async (bundles, say) => {
-      const platform = /aarch64|arm64/.test(await run(lookScript)) ? "linux-arm64" : "linux-x64";
+    check: () => run(inspectScript).then(() => []),
+    stage: async (bundles, report) => {
+      const platform = /aarch64|arm64/.test(await run(inspectScript)) ? "linux-arm64" : "linux-x64";
       const { release, archive } = bundleFor(bundles, name, platform);
       const { file, sha256 } = await archive();
-      say(`${name}: sending the bundle over ssh, and testing it`);
+      report(`${name}: sending the bundle over ssh, and testing it`);
       await run(stageScript, [release.id, sha256, JSON.stringify(firstRelease(platform))], file);
     },
     activate: async (trial) => {

@@ -1,7 +1,7 @@
 /** What an upgrade would do with a cluster as it is seen now, and what stands in its way. Pure. */
-import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
-import { compareVersions, levelFault } from "@aether/core/internal/cluster/upgrade/versions";
+import { compareVersions, checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
 import type { ClusterView, MemberView } from "../../base/members/members.ts";
 import { runningId } from "../cluster/versions.ts";
 
@@ -24,13 +24,13 @@ export function membersToUpgrade<M extends Seen["members"][number]>(
 }
 
 /** Why these bundles, one for each platform, do not fit the cluster. */
-export function misfits(seen: Seen, releases: readonly [Release, ...Release[]], back: boolean): readonly Obstacle[] {
+export function misfits(seen: Seen, releases: readonly [AetherRelease, ...AetherRelease[]], back: boolean): readonly Obstacle[] {
   const [to] = releases;
   const other = releases.find(({ id }) => id !== to.id);
   if (other !== undefined)
     return [{ message: `the bundles are of two releases, ${to.id} and ${other.id}`, hint: "name bundles of one release" }];
   const members = membersToUpgrade(seen, to.id);
-  const level = levelFault(to, seen.featureLevel ?? 1);
+  const level = checkFeatureLevel(to, seen.featureLevel ?? 1);
   const foreign = (members.length > 0 ? members : seen.members).flatMap(({ name, release }) => {
     const platform = release?.running.platform;
     if (platform === undefined || releases.some((one) => one.platform === platform)) return [];

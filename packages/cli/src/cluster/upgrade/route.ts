@@ -13,7 +13,7 @@ export interface Route {
   /** Changes nothing. Throws when the route cannot be taken; resolves with what a person should know of it. */
   check(): Promise<readonly string[]>;
   /** May be repeated. `bundles`: one for each platform. */
-  stage(bundles: readonly Bundle[], say: (text: string) => void): Promise<void>;
+  stage(bundles: readonly Bundle[], report: (text: string) => void): Promise<void>;
   activate(trial: TrialOrder): Promise<void>;
   /** Why its last trial failed. */
   failure(): Promise<string | null>;
@@ -31,13 +31,13 @@ const stagingMs = 600_000;
 
 export const overApi = (api: Api, { name, release }: MemberView): Route => ({
   check: () => Promise.resolve([]),
-  stage: async (bundles, say) => {
+  stage: async (bundles, report) => {
     const bundle = bundleFor(bundles, name, release?.running.platform ?? "");
     const { id } = bundle.release;
     if (release?.staged.some((staged) => staged.id === id) === true) return;
     const archive = await bundle.archive();
-    await upload(api, archive, (percent) => say(`${name}: sending the bundle, ${percent} %`));
-    say(`${name}: unpacking and testing it`);
+    await upload(api, archive, (percent) => report(`${name}: sending the bundle, ${percent} %`));
+    report(`${name}: unpacking and testing it`);
     await clientOf(api).upgrades.stage({ body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
   },
   activate: async (trial) => void (await clientOf(api).upgrades.trial({ body: trial, timeoutMs: stagingMs })),

@@ -3,7 +3,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/cluster/upgrade/commands";
 import { randomUUID } from "node:crypto";
 import { UpgradeStarted } from "@aether/core/internal/cluster/upgrade/events";
-import { type Release } from "@aether/core/internal/cluster/upgrade/release";
+import { type AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
 import { clientOf } from "../../base/context/api.ts";
@@ -42,7 +42,7 @@ interface Upgrading {
 }
 
 interface Target {
-  readonly to: Release;
+  readonly to: AetherRelease;
   readonly bundles: readonly Bundle[];
   readonly back: boolean;
 }
@@ -196,7 +196,7 @@ async function carryOut(u: Upgrading, { to, bundles, back }: Target, hasWork: bo
 function renderPlan(
   { view, shell }: Upgrading,
   members: readonly MemberView[],
-  to: Release,
+  to: AetherRelease,
   warnings: readonly string[],
 ): string {
   const from = (id: string): string => (versionOf(id) === to.version ? id : releaseName(id, view.members));

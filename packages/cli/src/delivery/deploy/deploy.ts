@@ -8,7 +8,7 @@ import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { requireLevel } from "../../base/context/require-level.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -18,12 +18,12 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
-import { beside, faultsFailure, surroundingsOf, withAbsolutePaths } from "../../workloads/workload/file.ts";
+import { beside, faultsFailure, fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { checkLocalArtifact, pinnedSpec } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { followToConclusion } from "./follow.ts";
-import { blueprintText, fileWarnings, previewOf } from "./preview.ts";
+import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { withApplications } from "./targets.ts";
 import { planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
@@ -36,7 +36,7 @@ export const run: Run = async (call, shell) => {
   const ofFile = warn(shell, fileWarnings(blueprint));
   if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
     for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
-    const preview = previewOf(blueprint);
+    const preview = buildPreview(blueprint);
     const words = `${blueprintText(preview)}the blueprint of ${name} is valid; there is no cluster to compare it with`;
     printResult(call, shell, { application: name, preview, warnings: ofFile }, words);
     return exit.done;
@@ -44,7 +44,7 @@ export const run: Run = async (call, shell) => {
   return withApplications(call, shell, async (connection) => {
     // What would be refused is refused before anything is uploaded.
     const planned = await submit(blueprint, connection, call, shell, true);
-    const preview = previewOf(blueprint, planned);
+    const preview = buildPreview(blueprint, planned);
     const unknown = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
     await checkAgents({ connection, call, shell }, planned);
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
@@ -78,7 +78,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
   refuseOtherKind(path, text, "blueprint");
-  const parsed = parseBlueprint(text, surroundingsOf(path, shell.env), { stage, strategy });
+  const parsed = parseBlueprint(text, fileEnvironment(path, shell.env), { stage, strategy });
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/blueprint-toml.md");
   return {
     ...parsed.ok,
@@ -106,7 +106,7 @@ async function submit(
   const jobs = [];
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
   const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
-  await requireLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
+  await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
   const body = {
     tenant,
     stage: call.text("stage"),

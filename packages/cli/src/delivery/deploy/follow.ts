@@ -88,13 +88,13 @@ async function followDeployments(following: Following, ids: readonly string[], g
 /** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */
 export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
   let [told, last] = [new Set<string>(), ""];
-  const lineOf = (one: DeploymentSummary): string => `${one.id} ${stateText(one)}`;
+  const formatDeployment = (one: DeploymentSummary): string => `${one.id} ${stateText(one)}`;
   return (all, tell) => {
     const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
-    const lines = behind.map(lineOf);
+    const lines = behind.map(formatDeployment);
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
-    const changed = all.map(lineOf).filter((line) => !told.has(line));
+    const changed = all.map(formatDeployment).filter((line) => !told.has(line));
     [told, last] = [new Set(lines), changed.pop() ?? last];
     for (const line of changed) tell(line);
     return last;

@@ -11,7 +11,7 @@ export interface Previewed extends Unpinned {
 }
 
 /** `plan` knows the number of instances that `aether app scale` or a scaling policy has set. */
-export function previewOf({ tenant, services, jobs = [] }: Blueprint, plan?: DeployPlan): readonly Previewed[] {
+export function buildPreview({ tenant, services, jobs = [] }: Blueprint, plan?: DeployPlan): readonly Previewed[] {
   const ofServices = services.map(({ name, workload, settings, content: { routes } }) => {
     const { spec, sources } = unpinned(workload);
     const replicas = plan?.services.find((each) => each.name === name)?.total ?? settings.instances;

@@ -1,5 +1,5 @@
 import type { DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
-import type { Judgement } from "@aether/core/internal/delivery/deployment/judge";
+import type { Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
@@ -26,7 +26,7 @@ export const run: Run = (call, shell) =>
     const text = (all: readonly Status[]): string =>
       call.output === "json"
         ? `${JSON.stringify({ deployments: all })}\n`
-        : all.map((one) => textOf(one, isShow, shell)).join("\n");
+        : all.map((one) => formatStatus(one, isShow, shell)).join("\n");
     if (isShow || !call.switched("watch")) {
       shell.out(text(await read()));
       return exit.done;
@@ -50,7 +50,7 @@ async function readStatus(api: Api, id: string): Promise<Status> {
 /** Into a file or a pipe it writes when this changes, and not for each request. */
 const gist = (all: readonly Status[]): string => all.map((one) => `${stateText(one)} ${one.timeline.at(-1)?.at}`).join();
 
-function textOf(status: Status, withTimeline: boolean, shell: Shell): string {
+function formatStatus(status: Status, withTimeline: boolean, shell: Shell): string {
   const next = status.state === "observing" ? undefined : (nextText(status) ?? stuckText(status));
   const parts = [
     statusText(status, status.live, shell.paint),

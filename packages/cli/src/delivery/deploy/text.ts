@@ -6,7 +6,7 @@ import type {
   ServiceShown,
   SideShown,
 } from "@aether/core/internal/delivery/application/shapes";
-import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/judge";
+import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Step } from "@aether/core/internal/delivery/release/rollout";
 import { jobPlanLine } from "./jobs.ts";

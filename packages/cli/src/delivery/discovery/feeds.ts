@@ -13,7 +13,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { nameOf, orNew, parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
+import { parseName, orNew, parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
 import { withServices } from "./with-services.ts";
 
 const help = "see: aether service feed set --help";
@@ -55,9 +55,9 @@ export const list = withServices(async (api, call, shell) => {
 });
 
 export const set = withServices(async (api, call, shell) => {
-  const name = nameOf(call, Name);
+  const name = parseName(call, Name);
   // The member names what is missing.
-  const body = targetOf(call, (await readFeed(api, name))?.target) as FeedTarget;
+  const body = parseTarget(call, (await readFeed(api, name))?.target) as FeedTarget;
   await clientOf(api).serviceFeeds.set(name, once({ body }));
   const feed = await follow(api, call, `the feed stands, and is tried again; to try now: aether service feed set ${name}`);
   if (feed === null) throw new Failure(exit.notFound, `feed ${name} was removed meanwhile`, "see: aether service feed list");
@@ -66,7 +66,7 @@ export const set = withServices(async (api, call, shell) => {
 });
 
 export const remove = withServices(async (api, call, shell) => {
-  const name = nameOf(call, Name);
+  const name = parseName(call, Name);
   const { index } = await clientOf(api).serviceFeeds.remove(name, {
     query: { force: `${call.switched("force")}` },
     idempotencyKey: randomUUID(),
@@ -76,7 +76,7 @@ export const remove = withServices(async (api, call, shell) => {
   return exit.done;
 });
 
-function targetOf(call: Invocation, before: FeedTarget | undefined): Partial<FeedTarget> {
+function parseTarget(call: Invocation, before: FeedTarget | undefined): Partial<FeedTarget> {
   const zoneFlag = ["zone", "server", "domain", "key-name", "algorithm"].find((flag) => call.text(flag) !== undefined);
   if (call.text("consul") !== undefined || before?.type === "consul") {
     if (zoneFlag !== undefined) throw usage(`--${zoneFlag} is for a DNS zone, and this feed is for Consul`, help);

@@ -1,7 +1,7 @@
 import { level6Flags } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireLevel } from "../../base/context/require-level.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -25,7 +25,7 @@ export const run: Run = (call, shell) => {
       everyMs: 100,
       hint: "see: aether ingress list",
     };
-    const entrances = call.switched("detach") ? await own() : await waitFor(waiting, async () => progressOf(await own()));
+    const entrances = call.switched("detach") ? await own() : await waitFor(waiting, async () => evaluateProgress(await own()));
     printResult(call, shell, { entrances }, nodes.length === 0 ? "no node has an agent" : entranceTable(entrances, call, shell));
     warnOf(entrances, shell);
     return exit.done;
@@ -37,13 +37,13 @@ async function open(api: Api, call: Invocation, nodes: readonly string[]): Promi
   const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
   for (const node of nodes) {
     const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : machineDefaults));
-    await requireLevel(api, 6, ...level6Flags(settings));
+    await requireFeatureLevel(api, 6, ...level6Flags(settings));
     await clientOf(api).entrances.open(node, once({ body: settings }));
     all.set(node, settings);
   }
 }
 
-function progressOf(entrances: readonly EntranceShown[]) {
+function evaluateProgress(entrances: readonly EntranceShown[]) {
   const failed = entrances.find(({ state }) => state === "failed");
   const hint = "its agent keeps trying; open it again with other settings, or close it";
   if (failed !== undefined) throw new Failure(exit.failed, `entrance ${failed.node}: ${printable(failed.message)}`, hint);

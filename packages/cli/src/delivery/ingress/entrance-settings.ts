@@ -22,8 +22,8 @@ export function withFlags(call: Invocation, { virtual: before, ...base }: Entran
     httpsPort: call.integer("https-port") ?? base.httpsPort,
     proxy,
     ...(loadBalancers.length > 0 && { loadBalancers }),
-    ...trustOf(call, base),
-    ...ownLimitsOf(call, base),
+    ...parseTrustFlags(call, base),
+    ...parseLimitFlags(call, base),
   };
   const address = call.text("virtual-address") ?? before?.address ?? "none";
   if (address === "none") {
@@ -36,7 +36,7 @@ export function withFlags(call: Invocation, { virtual: before, ...base }: Entran
   return { ...settings, virtual: { address, routerId, ...(device !== undefined && { interface: device }) } };
 }
 
-function trustOf(call: Invocation, base: EntranceSettings): Pick<EntranceSettings, "trustedProxies" | "proxyProtocol"> {
+function parseTrustFlags(call: Invocation, base: EntranceSettings): Pick<EntranceSettings, "trustedProxies" | "proxyProtocol"> {
   const named = call.texts("trusted-proxy").flatMap((list) => list.split(",").map((network) => network.trim()));
   const trustedProxies = named.length === 0 ? base.trustedProxies : [...new Set(named)].filter((network) => network !== "none");
   const wrong = trustedProxies?.find((network) => !isNetwork(network));
@@ -62,7 +62,7 @@ export const timeFlags = {
 } as const;
 
 /** A limit that is set to its default is forgotten. */
-function ownLimitsOf(call: Invocation, base: EntranceSettings): Pick<EntranceSettings, "limits"> {
+function parseLimitFlags(call: Invocation, base: EntranceSettings): Pick<EntranceSettings, "limits"> {
   const limits = { ...defaultLimits, ...base.limits };
   const size = call.text("max-header-size");
   if (size !== undefined) limits.headerBytes = parseBytes(size);

@@ -6,7 +6,7 @@ import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
-import { urlOf } from "./url.ts";
+import { routeUrl } from "./url.ts";
 
 type Row = RoutingShown & { readonly urls: readonly string[] };
 
@@ -33,7 +33,7 @@ const columns: readonly Column<Row>[] = [
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const [{ index, items }, { entrances }] = await Promise.all([allItems(api, routingsRoute, {}), readEntrances(api)]);
-    const routings = items.map((routing) => ({ ...routing, urls: routing.routes.map((route) => urlOf(route, entrances)) }));
+    const routings = items.map((routing) => ({ ...routing, urls: routing.routes.map((route) => routeUrl(route, entrances)) }));
     const table = renderTable(columns, routings, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, { index, routings }, routings.length === 0 ? "there are no routes" : table);
     if (!entrances.some(({ state }) => state === "serving"))

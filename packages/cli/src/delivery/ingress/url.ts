@@ -4,7 +4,7 @@ import { anyHost, isHttp } from "@aether/core/internal/delivery/routing/plan";
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
 
 /** Where a route is reached: through the first entrance that serves. Without one, as if it had the usual ports. */
-export function urlOf(route: Route, entrances: readonly EntranceShown[]): string {
+export function routeUrl(route: Route, entrances: readonly EntranceShown[]): string {
   const entrance = entrances.find(({ state }) => state === "serving");
   const address = entrance?.settings.virtual?.address ?? entrance?.host ?? anyHost;
   if (!isHttp(route)) return `tcp://${addressText({ host: address, port: route.port })}`;

@@ -1,5 +1,5 @@
 /** A service's scaling in words. */
-import { judgedMin } from "@aether/core/internal/delivery/scaling/forecast";
+import { scoredMin } from "@aether/core/internal/delivery/scaling/forecast";
 import type { ScalingLive, ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
 import { rounded, seconds } from "@aether/core/internal/delivery/scaling/rules";
 import { counted } from "../../base/terminal/counted.ts";
@@ -49,7 +49,7 @@ function forecastText({ history, forecast: { state, fault, values, judged, loss,
     off: "off",
     filling: `none yet: it needs two hours of load, and has ${counted(history.needs.filter((need) => need !== null).length, "minute")}`,
     failed: `none, because ${printable(fault ?? "")}; the rules go on`,
-    "on trial": `${peak}; not used yet: ${judged} of ${judgedMin} forecasts are judged`,
+    "on trial": `${peak}; not used yet: ${judged} of ${scoredMin} forecasts are judged`,
     behind: `${peak}; not used: ${record}`,
     acting: `${peak}; in use: ${record}`,
   }[state];

@@ -14,8 +14,8 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { checked, nameOf, orNew, parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
-import { faultsOf, readChassis, slotTable } from "./show.ts";
+import { checked, parseName, orNew, parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
+import { formatFaults, readChassis, slotTable } from "./show.ts";
 
 const managerFlags: FieldFlags<Partial<Manager>> = {
   vendor: ["vendor", String],
@@ -30,7 +30,7 @@ const managerFlags: FieldFlags<Partial<Manager>> = {
 
 export const set: Run = (call, shell) =>
   withFeature("chassis", call, shell, async ({ api }) => {
-    const name = nameOf(call, GroupName);
+    const name = parseName(call, GroupName);
     const before = (await readChassis(api, name).catch(orNew))?.manager;
     const defaults = { password: "${secrets:chassis/password}", enclosure: name, ports: [] };
     const body = withFlags<Partial<Manager>>(call, before ?? defaults, Manager.fields, managerFlags);
@@ -44,7 +44,7 @@ export const set: Run = (call, shell) =>
 
 export const remove: Run = (call, shell) =>
   withFeature("chassis", call, shell, async ({ api }) => {
-    const name = nameOf(call, GroupName);
+    const name = parseName(call, GroupName);
     const { index } = await clientOf(api).chassis.remove(name, {
       query: { force: `${call.switched("force")}` },
       idempotencyKey: randomUUID(),
@@ -57,9 +57,9 @@ export const changeVlans =
   (verb: "add" | "remove"): Run =>
   (call, shell) =>
     withFeature("chassis", call, shell, async ({ api }) => {
-      const name = nameOf(call, GroupName);
-      const slots = numbersOf(call, "--slots", Slot, call.text("slots") ?? "");
-      const lists = await Promise.all(call.texts("vlans").map((word) => vlansOf(api, call, word)));
+      const name = parseName(call, GroupName);
+      const slots = parseNumbers(call, "--slots", Slot, call.text("slots") ?? "");
+      const lists = await Promise.all(call.texts("vlans").map((word) => resolveVlans(api, call, word)));
       const vlans = checked(call, "the VLANs", Vlans, lists.flat());
       const body = { slots, add: [], remove: [], [verb]: vlans };
       await clientOf(api).chassis.changeVlans(name, once({ body }));
@@ -89,7 +89,7 @@ function follow(api: Api, call: Invocation, shell: Shell): Promise<ChassisShown>
 }
 
 function report(call: Invocation, shell: Shell, chassis: ChassisShown): number {
-  const [{ name }, faults, isDetached] = [chassis, faultsOf(chassis), call.switched("detach")];
+  const [{ name }, faults, isDetached] = [chassis, formatFaults(chassis), call.switched("detach")];
   if (faults.length > 0 && !isDetached) {
     const pin = /pin (sha256:[0-9a-f]{64})$/.exec(chassis.fault ?? "")?.[1];
     const hint =
@@ -105,14 +105,14 @@ function report(call: Invocation, shell: Shell, chassis: ChassisShown): number {
   return exit.done;
 }
 
-function numbersOf(call: Invocation, what: string, schema: Schema.Codec<number>, text: string): readonly number[] {
+function parseNumbers(call: Invocation, what: string, schema: Schema.Codec<number>, text: string): readonly number[] {
   const numbers = parseRanges(text);
   if (numbers === null) throw usage(`${what} ${JSON.stringify(text)} is no list of numbers`, "write it as 3 or 1-4,7");
   return numbers.map((number) => checked(call, `${what} ${text}`, schema, number));
 }
 
-async function vlansOf(api: Api, call: Invocation, word: string): Promise<readonly number[]> {
-  if (!/^[a-z0-9-]*[a-z][a-z0-9-]*$/i.test(word)) return numbersOf(call, "VLAN", Vlan, word);
+async function resolveVlans(api: Api, call: Invocation, word: string): Promise<readonly number[]> {
+  if (!/^[a-z0-9-]*[a-z][a-z0-9-]*$/i.test(word)) return parseNumbers(call, "VLAN", Vlan, word);
   const { vlan } = await clientOf(api).tenants.get(word);
   if (vlan === null)
     throw new Failure(exit.rejected, `tenant ${word} has no VLAN`, `give it one: aether tenant set ${word} --vlan 20`);

@@ -10,7 +10,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { nameOf } from "../../workloads/tenancy/change.ts";
+import { parseName } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
 
 const columns: readonly Column<ChassisShown>[] = [
@@ -42,7 +42,7 @@ export const list: Run = (call, shell) =>
 
 export const show: Run = (call, shell) =>
   withFeature("chassis", call, shell, async ({ api }) => {
-    const chassis = await readChassis(api, nameOf(call, GroupName));
+    const chassis = await readChassis(api, parseName(call, GroupName));
     const { vendor, url, user, password, enclosure, ports, fingerprint, ca } = chassis.manager;
     const facts = factLines({
       chassis: `${chassis.name} (${chassis.state})`,
@@ -56,14 +56,14 @@ export const show: Run = (call, shell) =>
           : "a pinned certificate",
       ports: printable(ports.join(", ")) || "none",
     });
-    printResult(call, shell, chassis, [facts, slotTable(chassis, shell), ...faultsOf(chassis)].filter(Boolean).join("\n"));
+    printResult(call, shell, chassis, [facts, slotTable(chassis, shell), ...formatFaults(chassis)].filter(Boolean).join("\n"));
     return exit.done;
   });
 
 export const slotTable = ({ slots }: ChassisShown, shell: Shell): string =>
   slots.length === 0 ? "" : renderTable(slotColumns, slots, false, shell.columns).trimEnd();
 
-export function faultsOf(chassis: ChassisShown): readonly string[] {
+export function formatFaults(chassis: ChassisShown): readonly string[] {
   const ofSlots = [...Map.groupBy(chassis.slots, ({ fault }) => fault)].flatMap(([fault, slots]) =>
     fault === null ? [] : `slot ${rangesText(slots.map(({ slot }) => slot))}: ${fault}`,
   );

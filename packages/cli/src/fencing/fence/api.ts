@@ -1,6 +1,6 @@
 /** What the commands about fences ask of the cluster. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -15,7 +15,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 export const fencesRoute: ListRoute<FenceShown> = { path: apiPaths.fences.list, name: "fences", idOf: ({ node }) => node };
 
 export const readFence = (api: Api, node: string): Promise<FenceShown> => clientOf(api).fences.get(node);
-export const readLevels = (api: Api, node: string): Promise<LevelsShown> => clientOf(api).fences.levels(node);
+export const readFenceLevels = (api: Api, node: string): Promise<FenceLevelsShown> => clientOf(api).fences.levels(node);
 export const readPower = (api: Api, node: string): Promise<PowerStatus> =>
   clientOf(api).power.status(node, { timeoutMs: 30_000 });
 
@@ -31,7 +31,7 @@ export function withNode(call: Invocation, shell: Shell, use: (api: Api, node: s
   return withFences(call, shell, async (api) => use(api, await nodeNamed(api, given)));
 }
 
-export function becauseOf(call: Invocation): { readonly because: string } {
+export function parseReason(call: Invocation): { readonly because: string } {
   const because = call.text("reason")?.trim() ?? "";
   if (because === "" || because.length > 500)
     throw usage("--reason takes 1 to 500 characters", "it is written into the log, for whoever asks later why");

@@ -4,13 +4,13 @@ import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { becauseOf, readFence, withNode } from "./api.ts";
+import { parseReason, readFence, withNode } from "./api.ts";
 import { some } from "./text.ts";
 
 export const cancel: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
     const before = await readFence(api, node);
-    const { index, changed } = await clientOf(api).fences.cancel(node, once({ body: becauseOf(call) }));
+    const { index, changed } = await clientOf(api).fences.cancel(node, once({ body: parseReason(call) }));
     noteOrder(before, shell);
     const { instances, contact } = before;
     const waiting = instances.length === 0 || contact === "reachable" ? "" : `; waiting for the node: ${some(instances)}`;
@@ -19,7 +19,7 @@ export const cancel: Run = (call, shell) =>
 
 export const lock: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
-    const { index, changed } = await clientOf(api).fences.lock(node, once({ body: becauseOf(call) }));
+    const { index, changed } = await clientOf(api).fences.lock(node, once({ body: parseReason(call) }));
     noteOrder(await readFence(api, node), shell);
     printResult(call, shell, { node, index, changed }, `${node} is locked: if it dies, its singletons wait`);
   });

@@ -8,14 +8,14 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import { becauseOf, readFence, waitOutOutage, withNode } from "./api.ts";
+import { parseReason, readFence, waitOutOutage, withNode } from "./api.ts";
 import { some } from "./text.ts";
 
 /** `aether fence confirm NODE`. */
 export const run: Run = (call, shell) => withNode(call, shell, (api, node) => confirmOff(api, node, call, shell));
 
 export async function confirmOff(api: Api, node: string, call: Invocation, shell: Shell): Promise<void> {
-  const [body, withinMs] = [becauseOf(call), call.duration("timeout") ?? 120_000];
+  const [body, withinMs] = [parseReason(call), call.duration("timeout") ?? 120_000];
   // A box that was unplugged just now counts as reachable until then. Later the cluster refuses the statement.
   let silentBy = performance.now() + Math.min(withinMs, suspectedMs + beatMs);
   const probe = async (): Promise<Probed<FenceShown & { index: number; changed: boolean }>> => {

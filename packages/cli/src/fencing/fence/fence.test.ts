@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import { fenceRoutes } from "@aether/core/internal/fencing/fence/routes";
-import { isUnsettled, showFence, showLevels } from "@aether/core/internal/fencing/fence/show";
+import { isUnsettled, showFence, showFenceLevels } from "@aether/core/internal/fencing/fence/show";
 import { NodeLeft } from "@aether/core/internal/cluster/member/events";
 import { pathPattern, type Route } from "@aether/core/internal/kernel/route";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -15,7 +15,7 @@ import { parseCommandLine } from "../../base/terminal/parse.ts";
 import { painter, type Shell } from "../../base/terminal/shell.ts";
 import { confirmOff } from "./confirm.ts";
 import { fenceHeld, requireProof } from "./fence.ts";
-import { requireUsable, wrongSwitches } from "./levels.ts";
+import { requireUsable, warnOfWrongDevices } from "./levels.ts";
 import { levelsFacts, renderFences } from "./text.ts";
 
 const typed = (line: string) => (parseCommandLine(line.split(" "), commands, groups) as { call: Invocation }).call;
@@ -173,9 +173,9 @@ it("the fence of a node that has left is listed only until its proof", async () 
 it("a switch that reads off is doubted while its node speaks", async () => {
   const [site, readings] = [await Site.start(), [{ power: "on" }, { power: "off" }]];
   await site.turn("reachable", "a1");
-  expect(wrongSwitches(site.fence("a1"), readings)).toMatch(/^warning: level 2 reads off, but a1 speaks/);
+  expect(warnOfWrongDevices(site.fence("a1"), readings)).toMatch(/^warning: level 2 reads off, but a1 speaks/);
   await site.turn("lost", "a1");
-  expect(wrongSwitches(site.fence("a1"), readings)).toBe("");
+  expect(warnOfWrongDevices(site.fence("a1"), readings)).toBe("");
 });
 
 it("a test of levels passes only when each is usable", () => {
@@ -229,7 +229,7 @@ describe("a statement", () => {
     site.join("a1");
     await site.turn("reachable", "a1");
     expect(site.status).toMatch(/earlier box[^]*db-a1\.0[^]*aether fence confirm a1/);
-    expect(levelsFacts(showLevels(site.world, "a1")).levels).toBe("none (default; those declared belong to an earlier box)");
+    expect(levelsFacts(showFenceLevels(site.world, "a1")).levels).toBe("none (default; those declared belong to an earlier box)");
     await confirmOff(site.api, "a1", call, site.shell);
     expect(site.status).toBe("");
   });

@@ -13,12 +13,12 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import { becauseOf, fencesRoute, readFence, waitOutOutage, withFences, withNode } from "./api.ts";
+import { parseReason, fencesRoute, readFence, waitOutOutage, withFences, withNode } from "./api.ts";
 import { nextText, some } from "./text.ts";
 
 /** `aether fence start NODE`, and `aether fence start --held POOL`. */
 export const run: Run = (call, shell) => {
-  const [body, pool] = [becauseOf(call), call.text("held")];
+  const [body, pool] = [parseReason(call), call.text("held")];
   if ((pool === undefined) === (call.args["node"] === undefined))
     throw usage("name either a node or --held POOL", "see: aether fence start --help");
   if (pool !== undefined) return withFences(call, shell, (api) => fenceHeld(api, pool, call, shell));
@@ -64,7 +64,7 @@ export async function fenceHeld(api: Api, pool: string, call: Invocation, shell:
   for (const { node, version } of held) {
     try {
       // A node that has come back while the person was thinking has another version.
-      const { index } = await clientOf(api).fences.request(node, once({ body: becauseOf(call), ifVersion: version }));
+      const { index } = await clientOf(api).fences.request(node, once({ body: parseReason(call), ifVersion: version }));
       asked.push({ node, index });
     } catch (error) {
       if (!(error instanceof Failure) || error.code !== exit.rejected || error.reason === "forbidden") throw error;

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { readLevelsFile } from "./levels-file.ts";
+import { readFenceLevelsFile } from "./levels-file.ts";
 
 const { addresses }: { addresses: { id: string; address: string; expected: object | null }[] } = JSON.parse(
   readFileSync(new URL("../../../../../fixtures/cases/machines/bmc.json", import.meta.url), "utf8"),
@@ -13,5 +13,5 @@ it.each(addresses)("$id: the BMC at $address", async ({ address, expected }) => 
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "bmc.toml");
   writeFileSync(file, `[[levels]]\ntype = "ipmi"\nhost = "${address}"\nuser = "a"\npassword = "\${secrets:bmc/password}"\n`);
-  expect(await readLevelsFile(file).catch(() => [null])).toMatchObject([expected]);
+  expect(await readFenceLevelsFile(file).catch(() => [null])).toMatchObject([expected]);
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { rootCertificates } from "node:tls";
 import { afterAll, expect, it } from "vitest";
 import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
-import { readLevelsFile } from "./levels-file.ts";
+import { readFenceLevelsFile } from "./levels-file.ts";
 
 const root = join(import.meta.dirname, "../../../../..");
 const folder = mkdtempSync(join(tmpdir(), "aether-levels-"));
@@ -13,7 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 function read(content: string | Buffer) {
   writeFileSync(join(folder, "box.toml"), content);
-  return readLevelsFile(join(folder, "box.toml"));
+  return readFenceLevelsFile(join(folder, "box.toml"));
 }
 const faultsIn = (text: string) =>
   read(text).then(

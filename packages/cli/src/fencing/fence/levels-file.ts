@@ -5,8 +5,8 @@ import type { Path, Position } from "@aether/core/internal/config/toml/positions
 import { parseTomlFile, type Table } from "@aether/core/internal/config/toml/file";
 import { TableReader } from "@aether/core/internal/config/toml/reader";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
-import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/internal/fencing/levels/levels";
-import { faultsOf } from "@aether/core/internal/kernel/define";
+import { httpsAccess, FenceLevel, fenceLevelsMax, FenceLevelType } from "@aether/core/internal/fencing/levels/levels";
+import { formatIssues } from "@aether/core/internal/kernel/define";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { unquoted } from "@aether/core/internal/kernel/text/parse-amount";
 import { counted } from "../../base/terminal/counted.ts";
@@ -21,7 +21,7 @@ type Fault = Position & { readonly message: string };
 
 const [bytesMax, faultsMax, outletsMax, ipmiPort] = [256 * 1024, 50, 4, 623];
 
-export async function readLevelsFile(path: string): Promise<readonly Level[]> {
+export async function readFenceLevelsFile(path: string): Promise<readonly FenceLevel[]> {
   const hint = "docs/guides/fencing/fencing.md has every key; nothing was changed";
   const text = await readTextFile(path, { what: "the file of levels", hint, bytesMax, decode: decodeToml });
   const { levels = [], faults } = parse(text, dirname(path));
@@ -34,7 +34,7 @@ export async function readLevelsFile(path: string): Promise<readonly Level[]> {
   throw usage([`${counted(faults.length, "fault")} in ${name}:`, ...lines].map(printable).join("\n"), hint);
 }
 
-function parse(text: string, folder: string): { readonly levels?: readonly Level[]; readonly faults: readonly Fault[] } {
+function parse(text: string, folder: string): { readonly levels?: readonly FenceLevel[]; readonly faults: readonly Fault[] } {
   const parsed = parseTomlFile(text);
   if ("error" in parsed) return { faults: [parsed.error] };
   const reader = new LevelsReader(folder);
@@ -54,16 +54,18 @@ class LevelsReader extends TableReader<Field> {
   }
 
   /** The result is valid only without faults. */
-  read(tree: Table): readonly Level[] {
+  read(tree: Table): readonly FenceLevel[] {
     const unknown = Object.keys(tree).filter((key) => key !== "levels");
     if (unknown.map((key) => this.refuseUnknown([key], ["levels"])).includes("levels")) return [];
-    return this.#list(tree["levels"], ["levels"], 0, levelsMax).map((level, at) => this.#level(level, ["levels", at]) as Level);
+    return this.#list(tree["levels"], ["levels"], 0, fenceLevelsMax).map(
+      (level, at) => this.#level(level, ["levels", at]) as FenceLevel,
+    );
   }
 
   #level(written: Table, path: Path): Table | undefined {
     const type = String(written["type"]).toLowerCase();
-    const schema = Level.members.find(({ fields }) => fields.type.literal === type);
-    if (schema === undefined) return this.#fault([...path, "type"], `type must be one of ${LevelType.literals.join(", ")}`);
+    const schema = FenceLevel.members.find(({ fields }) => fields.type.literal === type);
+    if (schema === undefined) return this.#fault([...path, "type"], `type must be one of ${FenceLevelType.literals.join(", ")}`);
     const address = type === "ipmi" && typeof written["host"] === "string" && ipmiAddress(written["host"]);
     return this.readTable({ ...(type === "ipmi" && { port: ipmiPort }), ...written, ...address, type }, schema.fields, path);
   }
@@ -90,7 +92,7 @@ class LevelsReader extends TableReader<Field> {
     if (key === "fingerprint" && typeof written === "string") value = plainFingerprint(written);
     const result = Schema.decodeUnknownResult(schema)(value);
     if (result._tag === "Success" || value === undefined) return value;
-    const rule = faultsOf(result.failure.issue)[0]?.replace(/^the whole: /, "");
+    const rule = formatIssues(result.failure.issue)[0]?.replace(/^the whole: /, "");
     return this.#fault(path, `${key}: ${rule}${key === "password" ? "; a password itself is never stored" : ""}`);
   }
 

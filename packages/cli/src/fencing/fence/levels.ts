@@ -1,5 +1,5 @@
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
-import type { Level } from "@aether/core/internal/fencing/levels/levels";
+import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { FenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -8,7 +8,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Paint, Shell } from "../../base/terminal/shell.ts";
-import { readFence, readLevels, readPower, withNode } from "./api.ts";
+import { readFence, readFenceLevels, readPower, withNode } from "./api.ts";
 import { levelsFacts } from "./text.ts";
 
 /** `aether fence levels NODE [FILE]`. */
@@ -19,11 +19,11 @@ export async function levelsOperation(call: Invocation, shell: Shell): Promise<(
   const file = call.args["file"];
   if (file !== undefined && call.switched("default"))
     throw usage("give either FILE or --default", "see: aether fence levels --help");
-  const levels = file === undefined ? null : await (await import("./levels-file.ts")).readLevelsFile(file);
+  const levels = file === undefined ? null : await (await import("./levels-file.ts")).readFenceLevelsFile(file);
   return async (api, node) => {
     const declares = levels !== null || call.switched("default");
     if (declares) await clientOf(api).fences.setLevels(node, once({ body: { levels } }));
-    const shown = await readLevels(api, node);
+    const shown = await readFenceLevels(api, node);
     const status = await readPower(api, node).catch((error: unknown) => {
       if (!(error instanceof Failure)) throw error;
       shell.err(`note: the levels were not tested: ${error.message}\n`);
@@ -32,13 +32,16 @@ export async function levelsOperation(call: Invocation, shell: Shell): Promise<(
     const { readBy = null, readings = null } = status ?? {};
     printResult(call, shell, { ...shown, readBy, readings }, render(shown, status, shell.paint));
     const fence = await orNull(readFence(api, node));
-    if (readings !== null && fence !== null) shell.err(wrongSwitches(fence, readings));
+    if (readings !== null && fence !== null) shell.err(warnOfWrongDevices(fence, readings));
     if (!declares) requireUsable(node, readings);
   };
 }
 
 /** Such a switch would prove the node off as soon as it falls silent. */
-export function wrongSwitches({ node, contact }: FenceShown, readings: readonly { readonly power: string | null }[]): string {
+export function warnOfWrongDevices(
+  { node, contact }: FenceShown,
+  readings: readonly { readonly power: string | null }[],
+): string {
   const warning = (at: number) => `warning: level ${at + 1} reads off, but ${node} speaks: is it another machine's switch?\n`;
   return readings.map(({ power }, at) => (power === "off" && contact === "reachable" ? warning(at) : "")).join("");
 }
@@ -53,10 +56,10 @@ export function requireUsable(node: string, readings: readonly { readonly usable
   );
 }
 
-function render(shown: LevelsShown, status: PowerStatus | null, paint: Paint): string {
+function render(shown: FenceLevelsShown, status: PowerStatus | null, paint: Paint): string {
   const { levels, locked } = levelsFacts(shown);
   const lines = shown.levels.flatMap((level, at) => {
-    const [head, reading] = [printable(`${at + 1}. ${level.type} ${targetOf(level)}`.trimEnd()), status?.readings[at]];
+    const [head, reading] = [printable(`${at + 1}. ${level.type} ${formatTarget(level)}`.trimEnd()), status?.readings[at]];
     if (reading === undefined) return [head];
     const verdict = reading.usable
       ? paint("green", reading.power === null ? "usable" : `reads ${reading.power}`)
@@ -73,7 +76,7 @@ function render(shown: LevelsShown, status: PowerStatus | null, paint: Paint): s
     .join("\n");
 }
 
-function targetOf(level: Level): string {
+function formatTarget(level: FenceLevel): string {
   if (level.type === "lease") return `by ${level.by}`;
   if (level.type === "redfish") return `${level.url} as ${level.user}`;
   if (level.type === "ipmi") return `${level.host} port ${level.port} as ${level.user}`;

@@ -38,7 +38,7 @@ export function powerOperation(call: Invocation, shell: Shell): (api: Api, node:
       : action === "eject"
         ? { action, boot: { from: action } }
         : { action };
-  return (api, node) => switchNode(api, node, order, call, shell);
+  return (api, node) => setNodePower(api, node, order, call, shell);
 }
 
 interface Order {
@@ -87,7 +87,7 @@ async function showStatus(api: Api, node: string, call: Invocation, shell: Shell
     throw new Failure(exit.failed, `${status.readBy} can read no switch of ${node}`, `see: aether fence levels ${node}`);
 }
 
-async function switchNode(api: Api, node: string, { action, boot }: Order, call: Invocation, shell: Shell): Promise<void> {
+async function setNodePower(api: Api, node: string, { action, boot }: Order, call: Invocation, shell: Shell): Promise<void> {
   const { state, contact } = (await orNull(readFence(api, node))) ?? {};
   const carried = contact === undefined ? 0 : (await readCarried(api, node)).instances.length;
   const what = `this ${words[action][0]} ${node} (${contact ?? "no node"}, ${counted(carried, "instance")})`;

@@ -1,22 +1,22 @@
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { Run } from "../../base/terminal/command.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { readFence, readLevels, withNode } from "./api.ts";
+import { readFence, readFenceLevels, withNode } from "./api.ts";
 import { levelsFacts, nextText, some, stateText } from "./text.ts";
 
 /** `aether fence show NODE`. */
 export const run: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
-    const [fence, fencing] = await Promise.all([readFence(api, node), readLevels(api, node)]);
-    const lines = factsOf(fence, fencing).flatMap(([key, value = ""]) =>
+    const [fence, fencing] = await Promise.all([readFence(api, node), readFenceLevels(api, node)]);
+    const lines = describeFence(fence, fencing).flatMap(([key, value = ""]) =>
       value === "" ? [] : `${key.padEnd(11)}${printable(value)}`,
     );
     printResult(call, shell, { ...fence, fencing }, lines.join("\n"));
   });
 
-function factsOf(fence: FenceShown, fencing: LevelsShown): readonly (readonly [string, string | undefined])[] {
+function describeFence(fence: FenceShown, fencing: FenceLevelsShown): readonly (readonly [string, string | undefined])[] {
   const { requested, proof, nextTryAt } = fence;
   return [
     ["node", `${fence.node} (${fence.contact})`],

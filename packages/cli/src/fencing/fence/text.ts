@@ -1,5 +1,5 @@
 /** Fences and levels in words. */
-import type { FenceShown, LevelsShown } from "@aether/core/internal/fencing/fence/shapes";
+import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 
@@ -10,7 +10,7 @@ export const nextText = ({ next }: FenceShown): string => (next === null ? "" : 
 
 export const stateText = ({ state, status }: FenceShown): string => (status.startsWith(state) ? status : `${state}, ${status}`);
 
-export function levelsFacts({ levels, declared, outdated, lock, watchdog }: LevelsShown) {
+export function levelsFacts({ levels, declared, outdated, lock, watchdog }: FenceLevelsShown) {
   const source = outdated ? "default; those declared belong to an earlier box" : declared ? "declared" : "default";
   return {
     levels: `${levels.map(({ type }) => type).join(", ") || "none"} (${source})`,

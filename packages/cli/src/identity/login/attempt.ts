@@ -1,4 +1,4 @@
-import type { Wish } from "@aether/core/internal/identity/login/protocol";
+import type { RequestedGrant } from "@aether/core/internal/identity/login/protocol";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { Ask } from "./members.ts";
@@ -6,7 +6,7 @@ import type { Ask } from "./members.ts";
 /** What both flows need for one login. */
 export interface Attempt {
   readonly ask: Ask;
-  readonly request: Wish & { readonly publicKey: string };
+  readonly request: RequestedGrant & { readonly publicKey: string };
   readonly shell: Pick<Shell, "err" | "env">;
   /** How long the person may take. */
   readonly withinMs: number;

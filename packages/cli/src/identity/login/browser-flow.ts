@@ -26,7 +26,10 @@ export async function logInByBrowser({ ask, request, shell, withinMs }: Attempt,
     openBrowser(url, shell.env);
     const redirect = await redirectTo(server, state, withinMs);
     page = redirect.page;
-    const issued = await ask("certificate", { ...request, proof: { code: codeOf(redirect.query, issuer), verifier, port } });
+    const issued = await ask("certificate", {
+      ...request,
+      proof: { code: extractAuthorizationCode(redirect.query, issuer), verifier, port },
+    });
     if ("pending" in issued) throw new Failure(exit.failed, "the provider has not finished the login", "run aether login again");
     outcome = "You are logged in to Aether, and can close this page.";
     return issued;
@@ -52,7 +55,7 @@ function redirectTo(server: Server, state: string, withinMs: number): Promise<{ 
   });
 }
 
-function codeOf(query: URLSearchParams, issuer: string): string {
+function extractAuthorizationCode(query: URLSearchParams, issuer: string): string {
   // RFC 9207.
   if ((query.get("iss") ?? issuer) !== issuer) throw new Failure(exit.failed, "the answer is from another provider", "");
   const code = query.get("code");

@@ -5,13 +5,13 @@ import { dirname, join } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
-import type { Issued, Wish } from "@aether/core/internal/identity/login/protocol";
+import type { Issued, RequestedGrant } from "@aether/core/internal/identity/login/protocol";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { makeKey } from "@aether/node/internal/agent/link/keys";
 import { givenEndpoint } from "../../base/context/connection.ts";
 import { readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { importedFiles } from "../../base/home/home.ts";
-import { personOf } from "../../base/pki/person.ts";
+import { parsePerson } from "../../base/pki/person.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { untilInterrupted } from "../../base/terminal/interrupt.ts";
@@ -27,13 +27,13 @@ import { pinsOf } from "./pins.ts";
 import { checkName, chosenContext, contextName, isLoginContext } from "./place.ts";
 
 /** Kept beside the key, for `aether login` without arguments. */
-interface Choices extends Wish {
+interface Choices extends RequestedGrant {
   readonly port?: number | undefined;
 }
 
 export const run: Run = async (call, shell) => {
-  const given = choicesOf(call);
-  const { endpoints, pins, again } = await targetOf(call, shell);
+  const given = parseChoices(call);
+  const { endpoints, pins, again } = await resolveTarget(call, shell);
   const wanted = call.text("name") ?? again?.name;
   if (wanted !== undefined) await checkName(shell.home, wanted);
   const kept = again === undefined ? {} : await keptChoices(again);
@@ -46,7 +46,7 @@ export const run: Run = async (call, shell) => {
   const byBrowser = !call.switched("device") && (call.switched("browser") || given.port !== undefined || hasBrowser(shell.env));
   const flow = (): Promise<Issued> => (byBrowser ? logInByBrowser(attempt, port ?? 0) : logInByDevice(attempt));
   const issued = await untilInterrupted(shell, flow, "nothing was changed");
-  const person = personOf(issued.certificate);
+  const person = parsePerson(issued.certificate);
   if (person === null || !clusterName.pattern.test(issued.cluster))
     throw new Failure(exit.failed, "the member's answer cannot be read", "use the same release as the cluster");
   const cluster = { id: person.clusterId, name: issued.cluster };
@@ -66,7 +66,7 @@ export const run: Run = async (call, shell) => {
   return exit.done;
 };
 
-function choicesOf(call: Invocation): Choices {
+function parseChoices(call: Invocation): Choices {
   const [role, port] = [call.text("role"), call.integer("port")];
   if (role !== undefined && !isPersonRole(role))
     throw usage(`--role ${JSON.stringify(role)} is no role`, "use operator or viewer");
@@ -84,7 +84,7 @@ const keptChoices = (context: Context): Promise<Choices> =>
     .catch(() => ({}));
 
 /** The members and their CA: from the command line, or else from the context. `again`: the context, if it is that of a login. */
-async function targetOf(
+async function resolveTarget(
   call: Invocation,
   shell: Shell,
 ): Promise<{ endpoints: readonly string[]; pins: readonly string[]; again?: Context }> {

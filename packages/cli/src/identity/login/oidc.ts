@@ -23,7 +23,7 @@ import { certificatesOf, pinsOf } from "./pins.ts";
 type Changed = { readonly index: number; readonly answer: { readonly ended: number } };
 
 export const set: Run = async (call, shell) => {
-  let provider = await providerOf(call);
+  let provider = await parseProvider(call);
   return withOidc(call, shell, async (connection) => {
     // An older member would not know the key.
     if (provider.clientSecret !== undefined) await requireClientSecrets(connection);
@@ -81,8 +81,8 @@ export const remove: Run = (call, shell) =>
     return exit.done;
   });
 
-async function providerOf(call: Invocation): Promise<OidcProvider> {
-  const [grants, ca, scopes] = [call.texts("grant").map(grantOf), call.text("ca"), call.texts("scope")];
+async function parseProvider(call: Invocation): Promise<OidcProvider> {
+  const [grants, ca, scopes] = [call.texts("grant").map(parseGrant), call.text("ca"), call.texts("scope")];
   if (grants.length === 0) throw usage("--grant is missing, so nobody could log in", "for example --grant operator=platform");
   const issuer = call.text("issuer") ?? "";
   if (!isSecureUrl(issuer))
@@ -111,7 +111,7 @@ async function providerOf(call: Invocation): Promise<OidcProvider> {
 }
 
 /** The group comes last, because it may hold any sign: `viewer=cn=staff,dc=example`. */
-function grantOf(text: string): Grant {
+function parseGrant(text: string): Grant {
   const [, role = "", tenant, group = ""] = /^([^@=]*)(?:@([^=]+))?=(.+)$/s.exec(text) ?? [];
   if (isPersonRole(role)) return { group, role, ...(tenant === undefined ? {} : { tenant }) };
   const hint = "for example --grant operator=platform, or --grant viewer@shop=shop-team";

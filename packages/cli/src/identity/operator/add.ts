@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
       publicKeyEncoding: { type: "spki", format: "pem" },
       privateKeyEncoding: { type: "pkcs8", format: "pem" },
     });
-    const ca = await authorityOf(context.ca);
+    const ca = await readCaCertificate(context.ca);
     const options = once({ body: { name, role, days, publicKey } });
     const issued = await changeOperators(connection, shell.home, () => clientOf(api).operators.add(options));
     return { ...issued, key, ca, endpoints: context.endpoints };
@@ -47,7 +47,7 @@ export const run: Run = async (call, shell) => {
 };
 
 /** The CA's certificate alone: a file that was put together by hand may hold this operator's key as well. */
-async function authorityOf(path: string): Promise<string> {
+async function readCaCertificate(path: string): Promise<string> {
   const blocks = (await readFile(path, "utf8")).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return blocks.filter((block) => new X509Certificate(block).ca).join("\n");
 }

@@ -13,7 +13,7 @@ import { changeOperators, readLogins, readOperators } from "./record.ts";
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
-    const name = await nameOf(call.arg("name"), connection, shell.home);
+    const name = await resolveOperatorName(call.arg("name"), connection, shell.home);
     const login = loginIdOf(name);
     const options = once({ body: { reason: call.text("reason") } });
     const { operators, logins } = clientOf(connection.api);
@@ -55,7 +55,7 @@ async function stillAddedBy(name: string, connection: Connection, home: string):
 }
 
 /** The name in a certificate. An account at the provider stands for its logins, unless a person on record has that name. */
-async function nameOf(given: string, connection: Connection, home: string): Promise<string> {
+async function resolveOperatorName(given: string, connection: Connection, home: string): Promise<string> {
   if (loginIdOf(given) !== undefined) return given;
   const fold = (text: string): string => text.normalize().toLowerCase();
   const names = (await readLogins(connection)).filter(({ account }) => fold(account) === fold(given)).map(({ name }) => name);

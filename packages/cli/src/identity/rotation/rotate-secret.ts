@@ -39,7 +39,7 @@ export const run: Run = async (call, shell) => {
       `--${overlap === undefined ? "secret-file" : "overlap"} does not go with --${mode}`,
       "it is for starting a rotation",
     );
-  const overlapMs = overlap === undefined ? overlapMsDefault : overlapOf(overlap);
+  const overlapMs = overlap === undefined ? overlapMsDefault : parseOverlap(overlap);
   const given = file === undefined ? undefined : await readGivenSecret(file);
   const use = async (connection: Connection): Promise<ExitCode> => {
     const r = { call, shell, connection };
@@ -144,7 +144,7 @@ async function show({ call, shell, connection }: Rotating, rotation: RotationSho
 }
 
 /** Flags of the kind "duration" end at a day. */
-function overlapOf(text: string): number {
+function parseOverlap(text: string): number {
   const ms = parseDurationMs(text.toLowerCase());
   if (ms >= 0 && ms <= overlapMsMax) return ms;
   throw usage(

@@ -18,9 +18,10 @@ const meanings: Readonly<Record<Phase, string>> = {
   aborted: "aborted",
 };
 
-const nameOf = ({ kind, name }: Holder): string => (kind === "secrets" ? counted(Number(name), "secret") : `${kind} ${name}`);
+const formatHolder = ({ kind, name }: Holder): string =>
+  kind === "secrets" ? counted(Number(name), "secret") : `${kind} ${name}`;
 
-function cureOf({ kind, name, absent, required }: Holder, phase: Phase): string {
+function suggestRemedy({ kind, name, absent, required }: Holder, phase: Phase): string {
   if (kind === "secrets") return "the leader is sealing them anew";
   if (kind === "person" && required) return `they run ${command} --resume; or another operator takes over with --finish`;
   if (kind === "person") return `they run any command, such as aether workload list; or: aether operator revoke ${name}`;
@@ -35,7 +36,7 @@ function cureOf({ kind, name, absent, required }: Holder, phase: Phase): string 
 
 /** One line. */
 export function progressText({ phase, holders }: RotationShown): string {
-  const names = holders.first.slice(0, 3).map((holder) => `${nameOf(holder)}${holder.absent ? " (absent)" : ""}`);
+  const names = holders.first.slice(0, 3).map((holder) => `${formatHolder(holder)}${holder.absent ? " (absent)" : ""}`);
   const more = holders.count > names.length ? ` and ${holders.count - names.length} more` : "";
   return `${meanings[phase]}${names.length === 0 ? "" : `; waiting for ${names.join(", ")}${more}`}`;
 }
@@ -53,7 +54,7 @@ export function statusText(rotation: RotationShown | null): string {
   const listed = holders.first.slice(0, listedMax);
   return [
     head,
-    ...listed.map((holder) => `  waiting for ${nameOf(holder)}: ${cureOf(holder, phase)}`),
+    ...listed.map((holder) => `  waiting for ${formatHolder(holder)}: ${suggestRemedy(holder, phase)}`),
     ...(holders.count > listed.length ? [`  and for ${holders.count - listed.length} more`] : []),
     ...(overlapUntil === null ? [] : [`the overlap ends at ${momentText(overlapUntil)} UTC; to end it now: ${command} --finish`]),
     ...(phase === "distributing" ? [`to stop it: ${command} --abort`] : []),
@@ -74,7 +75,7 @@ function leftBehindLines({ leftBehind: { count, ids } }: RotationShown): readonl
 
 /** What `--finish` would cost now. */
 export function lossText({ holders, phase }: RotationShown): string {
-  const lost = holders.first.filter(({ required }) => !required).map(nameOf);
+  const lost = holders.first.filter(({ required }) => !required).map(formatHolder);
   if (phase === "distributing") return "People and absent agents will get no time for new certificates, and lose access";
   const more = lost.length > listedMax || holders.count > holders.first.length ? " and more" : "";
   return lost.length === 0

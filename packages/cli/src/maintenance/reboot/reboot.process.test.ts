@@ -4,7 +4,7 @@ import type { RebootAnswer } from "@aether/core/internal/maintenance/reboot/rout
 import type { NodesAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
-import { StandInBox } from "../../testing/stand-in-box.ts";
+import { StandInBox } from "../../testing/stand-in-host.ts";
 
 const toml = `[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[security]\ncluster_secret = "\${secrets:reboots}"\n`;
 const patiently = { timeout: 60_000, interval: 100 };

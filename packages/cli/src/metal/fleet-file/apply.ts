@@ -1,6 +1,6 @@
 /** The part of `aether apply` that takes fleet files and the cluster's own file. */
 import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
-import { allKinds, specsIn, type Fleet } from "@aether/core/internal/metal/fleet-file/kinds";
+import { allKinds, specsIn, type FleetSpec } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
 import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
@@ -18,7 +18,7 @@ import { planText, shownChange } from "./plan-text.ts";
 
 interface Files {
   readonly documents: readonly Document[];
-  readonly objects: Fleet;
+  readonly objects: FleetSpec;
   readonly cluster: Document | undefined;
 }
 
@@ -53,7 +53,7 @@ export const run: Run = async (call, shell) => {
 
 async function apply(files: Files, connection: Connection, call: Invocation, shell: Shell): Promise<number> {
   const body = { objects: files.objects, prune: call.switched("prune") };
-  const plan = await planOf(files, body, connection);
+  const plan = await fetchPlan(files, body, connection);
   const { revision, changes, warnings } = plan;
   const [dryRun, reviewed] = [call.switched("dry-run"), call.text("revision")];
   if (call.output !== "json") shell.out(planText(changes));
@@ -91,7 +91,11 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
   return exit.done;
 }
 
-async function planOf({ documents }: Files, body: { objects: Fleet; prune: boolean }, { api }: Connection): Promise<FleetPlan> {
+async function fetchPlan(
+  { documents }: Files,
+  body: { objects: FleetSpec; prune: boolean },
+  { api }: Connection,
+): Promise<FleetPlan> {
   if (Buffer.byteLength(JSON.stringify(body)) > 2 ** 20)
     throw usage("the objects take more than 1 MiB, which no cluster holds", "declare fewer");
   const plan = await clientOf(api).declarations.plan({ body, timeoutMs });

@@ -3,7 +3,7 @@ import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { GroupName } from "@aether/core/internal/kernel/labels";
 import type { SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { Declared } from "@aether/core/internal/metal/fleet-file/routes";
-import { keysOf } from "@aether/core/internal/metal/fleet-file/write";
+import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import { labelsText } from "../../base/nodes/profile.ts";
@@ -13,7 +13,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { nameOf } from "../../workloads/tenancy/change.ts";
+import { parseName } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
 import type { Listed } from "./commands.ts";
 
@@ -81,7 +81,7 @@ export const list =
 export const show =
   ({ kind, noun, plural }: Listed): Run =>
   async (call, shell) => {
-    const name = nameOf(call, GroupName);
+    const name = parseName(call, GroupName);
     const object = await withFeature(plural, call, shell, ({ api }) => clientOf(api).declarations.get(kind, name), 5);
     const facts = factLines({
       name,
@@ -90,7 +90,7 @@ export const show =
       machines: String(object.machines),
       history: `aether history ${noun}/${name}`,
     });
-    const keys = Array.from(keysOf(kind, object.spec, true), ([key, value]) => printable(`${key} = ${value}`));
+    const keys = Array.from(flattenSpec(kind, object.spec, true), ([key, value]) => printable(`${key} = ${value}`));
     printResult(call, shell, object, `${facts}\n${keys.join("\n")}`);
     return exit.done;
   };

@@ -1,7 +1,7 @@
 /** A plan's changes, key by key. */
 import { kinds, objectText } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { Change } from "@aether/core/internal/metal/fleet-file/plan";
-import { keysOf } from "@aether/core/internal/metal/fleet-file/write";
+import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
 import { printable } from "../../base/terminal/printable.ts";
 
 export interface ShownChange {
@@ -17,8 +17,8 @@ export function shownChange({ kind, name, before, after }: Change): ShownChange 
   const { noun } = kinds[kind];
   if (after === null) return { noun, name, action: "remove", keys: [] };
   const [was, will] = [
-    before === null ? new Map<string, string>() : keysOf(kind, before, true),
-    keysOf(kind, after, before !== null),
+    before === null ? new Map<string, string>() : flattenSpec(kind, before, true),
+    flattenSpec(kind, after, before !== null),
   ];
   const all = [...new Set([...will.keys(), ...was.keys()])];
   const keys = all

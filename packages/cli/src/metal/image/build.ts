@@ -2,7 +2,7 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
-import { ttlOf } from "../../cluster/agent-token/create.ts";
+import { parseTtl } from "../../cluster/agent-token/create.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -20,16 +20,16 @@ import { createToken, memberAddresses, requireImageTokens, withImages } from "./
 
 export const run: Run = (call, shell) => {
   const [options, network, given] = [partOptions(call, shell), installerNetwork(call), givenAddresses(call)];
-  const [uses, ttlMs] = [integerIn(call, "uses", 1, 50_000) ?? 10, ttlOf(call.text("ttl") ?? "1d")];
+  const [uses, ttlMs] = [integerIn(call, "uses", 1, 50_000) ?? 10, parseTtl(call.text("ttl") ?? "1d")];
   return withImages(call, shell, async (connection) => {
     const file = resolve(call.args["file"] ?? `aether-${connection.context.cluster.name}.iso`);
-    const format = formatOf(file);
+    const format = detectFormat(file);
     requirePrograms(imageNeeds(format));
     await requireImageTokens(connection.api);
     const addresses = given.length > 0 ? given : reachable(await memberAddresses(connection.api));
     const step = steps(["fetch Debian's packages", "pack the installer", "create the token", "write the image"], shell);
     const parts = await step(
-      (say) => fetchParts(options, say),
+      (report) => fetchParts(options, report),
       ({ kernel }) => `Linux ${kernel.release}`,
     );
     await step(
@@ -61,7 +61,7 @@ export const run: Run = (call, shell) => {
 };
 
 /** Refuses a place where it cannot be written. */
-function formatOf(file: string): ImageFormat {
+function detectFormat(file: string): ImageFormat {
   const format = extname(file).slice(1).toLowerCase();
   if (format !== "iso" && format !== "efi")
     throw usage(`${printable(file)} ends in neither .iso nor .efi`, "for a USB stick, make an .iso and copy that to the device");

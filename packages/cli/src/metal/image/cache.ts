@@ -21,20 +21,20 @@ export async function cached(
   cache: string,
   kind: string,
   inputs: unknown,
-  make: (draft: string) => Promise<void>,
+  make: (temporary: string) => Promise<void>,
 ): Promise<string> {
   const parent = join(cache, kind);
   const folder = join(parent, hash("sha256", JSON.stringify(inputs)).slice(0, 16));
   await alone(parent, async () => {
     if (!existsSync(folder)) {
-      const draft = join(parent, "draft");
-      await rm(draft, { recursive: true, force: true });
-      await mkdir(draft);
-      await make(draft).catch(async (error: unknown) => {
-        await rm(draft, { recursive: true, force: true });
+      const temporary = join(parent, "draft");
+      await rm(temporary, { recursive: true, force: true });
+      await mkdir(temporary);
+      await make(temporary).catch(async (error: unknown) => {
+        await rm(temporary, { recursive: true, force: true });
         throw error;
       });
-      await rename(draft, folder);
+      await rename(temporary, folder);
     }
     await utimes(folder, new Date(), new Date());
     await removeOld(parent);

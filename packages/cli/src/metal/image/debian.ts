@@ -61,11 +61,11 @@ export async function openDebian({ cache, sources, refresh = false }: DebianOpti
       return [...plan.matchAll(/^Inst (\S+) \((\S+)/gm)].map(([, name, version]) => `${name}=${version}`).toSorted();
     },
     unpack: (kind, packages) =>
-      cached(cache, kind, packages, async (draft) => {
-        const debs = join(draft, ".debs");
+      cached(cache, kind, packages, async (temporary) => {
+        const debs = join(temporary, ".debs");
         await mkdir(debs);
         await apt(["download", ...packages], debs);
-        for (const deb of await readdir(debs)) await runProgram(["dpkg-deb", "--extract", join(debs, deb), draft]);
+        for (const deb of await readdir(debs)) await runProgram(["dpkg-deb", "--extract", join(debs, deb), temporary]);
         await rm(debs, { recursive: true });
       }),
   };

@@ -37,7 +37,7 @@ const installerName = "aether-installer.js";
 
 /** The cached part of the initramfs, which is the same for every cluster. */
 export async function baseInitramfs({ debian, tools, kernel, aether, identity }: Parts): Promise<string> {
-  const folder = await cached(debian.cache, "initramfs", identity, async (draft) => {
+  const folder = await cached(debian.cache, "initramfs", identity, async (temporary) => {
     const disks = ["sfdisk", "mke2fs", "resize2fs", "e2fsck", "mkfs.vfat"].map(
       (name) => [`usr/sbin/${name}`, tools.pathOf(name)] as const,
     );
@@ -48,7 +48,7 @@ export async function baseInitramfs({ debian, tools, kernel, aether, identity }:
       "etc/mke2fs.conf": { bytes: tools.read("etc/mke2fs.conf") },
       "etc/passwd": { bytes: "root:x:0:0::/root:/bin/sh\n" },
     };
-    await writeFile(join(draft, "initramfs"), await packInitramfs(entries));
+    await writeFile(join(temporary, "initramfs"), await packInitramfs(entries));
   });
   return join(folder, "initramfs");
 }
@@ -66,15 +66,15 @@ export async function writeImage(parts: Parts, settings: ImageSettings, file: st
   });
   const initramfs = Buffer.concat([await readFile(await baseInitramfs(parts)), own]);
   const uki = makeUki({ stub: tools.efiStub, kernel: kernel.image, commandLine, initramfs });
-  const draft = await mkdtemp(join(dirname(file), ".aether-image-"));
+  const temporary = await mkdtemp(join(dirname(file), ".aether-image-"));
   try {
-    await writeFile(join(draft, "efi"), uki);
-    if (format === "iso") await makeMedium(draft, uki.length);
-    await chmod(join(draft, format), 0o600);
-    await rename(join(draft, format), file);
+    await writeFile(join(temporary, "efi"), uki);
+    if (format === "iso") await makeMedium(temporary, uki.length);
+    await chmod(join(temporary, format), 0o600);
+    await rename(join(temporary, format), file);
     return (await stat(file)).size;
   } finally {
-    await rm(draft, { recursive: true, force: true });
+    await rm(temporary, { recursive: true, force: true });
   }
 }
 

@@ -39,14 +39,14 @@ it("packages come from this computer's mirrors of Debian, and from no other of i
 describe("the cache", () => {
   it("makes a part once, also for two commands at a time", async () => {
     let made = 0;
-    const get = () => cached(folder, "once", ["a"], (draft) => writeFile(join(draft, "part"), `${++made}`));
+    const get = () => cached(folder, "once", ["a"], (temporary) => writeFile(join(temporary, "part"), `${++made}`));
     const [first, second] = await Promise.all([get(), get()]);
     expect([second, made, readFileSync(join(first, "part"), "utf8")]).toEqual([first, 1, "1"]);
   });
 
   it("keeps nothing of a build that failed", async () => {
-    const failing = cached(folder, "failed", [], (draft) =>
-      writeFile(join(draft, "half"), "").then(() => Promise.reject(new Error("full"))),
+    const failing = cached(folder, "failed", [], (temporary) =>
+      writeFile(join(temporary, "half"), "").then(() => Promise.reject(new Error("full"))),
     );
     await expect(failing).rejects.toThrow("full");
     expect(readdirSync(await cached(folder, "failed", [], async () => undefined))).toEqual([]);

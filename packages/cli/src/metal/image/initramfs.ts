@@ -19,11 +19,11 @@ function cpio(entries: Entries): Buffer {
   for (const path of all.keys()) if (path.includes("/") && !all.has(posix.dirname(path))) all.set(posix.dirname(path), "folder");
   const records = [...all]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .flatMap(([path, entry], at) => record(path, at + 1, ...partsOf(entry)));
+    .flatMap(([path, entry], at) => record(path, at + 1, ...encodeEntry(entry)));
   return Buffer.concat([...records, ...record("TRAILER!!!", 0, 0, "")]);
 }
 
-function partsOf(entry: Entry): readonly [mode: number, content: Buffer | string] {
+function encodeEntry(entry: Entry): readonly [mode: number, content: Buffer | string] {
   if (entry === "folder") return [0o4_0755, ""];
   return "link" in entry ? [0o12_0777, entry.link] : [entry.executable === true ? 0o10_0755 : 0o10_0644, entry.bytes];
 }

@@ -27,7 +27,7 @@ export interface Parts {
   readonly identity: readonly string[];
 }
 
-export type Say = (doing: string) => void;
+export type ReportProgress = (doing: string) => void;
 
 /** Raise it when the code changes what an image holds. */
 const recipe = "2";
@@ -37,15 +37,16 @@ export const agentUnit = agentUnitText(
   systemFolder,
 );
 
-export async function fetchParts(options: PartOptions, say: Say, aether = ownBundleParts()): Promise<Parts> {
-  say("package lists");
+export async function fetchParts(options: PartOptions, report: ReportProgress, aether = ownBundleParts()): Promise<Parts> {
+  report("package lists");
   const debian = await openDebian(options);
-  say("programs");
+  report("programs");
   const tools = await Tools.unpack(debian);
-  say("kernel");
+  report("kernel");
   const kernel = await Kernel.unpack(debian, tools, options.kernel);
   const identity = [recipe, tools.folder, kernel.folder, JSON.stringify(kernel.flavour), aether.nodeVersion];
   return { debian, tools, kernel, commandLine: kernel.commandLine(options.console), aether, identity };
 }
 
-export const digestOf = (from: string | Buffer): string => hash("sha256", typeof from === "string" ? readFileSync(from) : from);
+export const computeDigest = (from: string | Buffer): string =>
+  hash("sha256", typeof from === "string" ? readFileSync(from) : from);

@@ -1,8 +1,8 @@
 import { stepProgress } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import type { Say } from "./parts.ts";
+import type { ReportProgress } from "./parts.ts";
 
-export type Step = <A>(work: (say: Say) => Promise<A>, result: (value: NoInfer<A>) => string) => Promise<A>;
+export type Step = <A>(work: (report: ReportProgress) => Promise<A>, result: (value: NoInfer<A>) => string) => Promise<A>;
 
 /** Each call runs the next of the named steps, and shows its progress. */
 export function steps(names: readonly string[], shell: Shell): Step {

@@ -43,16 +43,16 @@ export async function provideSystem(
   options: PartOptions & { readonly name: string; readonly more: readonly string[] },
 ) {
   const parts = await step(
-    (say) => fetchParts(options, say),
+    (report) => fetchParts(options, report),
     ({ kernel }) => `Linux ${kernel.release}`,
   );
   const file = await step(
-    (say) => buildSystem(parts, options.more, say),
+    (report) => buildSystem(parts, options.more, report),
     () => "Debian 12",
   );
   const uploaded = await step(
-    (say) => {
-      const inStep = { ...shell, errIsTerminal: false, err: (line: string) => say(line.trim()) };
+    (report) => {
+      const inStep = { ...shell, errIsTerminal: false, err: (line: string) => report(line.trim()) };
       return uploadFile(connection, inStep, file, { name: options.name, temporary: false });
     },
     (done) => `${tagText(done)}, ${bytesText(done.bytes)}`,

@@ -10,7 +10,7 @@ import { cached } from "./cache.ts";
 import { debianNeeds, suite, type Debian } from "./debian.ts";
 import { systemInit } from "./init-scripts.ts";
 import { packInitramfs, zstdOptions } from "./initramfs.ts";
-import { digestOf, type Parts, type Say } from "./parts.ts";
+import { computeDigest, type Parts, type ReportProgress } from "./parts.ts";
 import { runProgram, type Needs } from "./programs.ts";
 import { systemChanges, type Changes } from "./system-changes.ts";
 import { withoutSymbols } from "./tools.ts";
@@ -34,16 +34,16 @@ rm -rf usr/share/man/* usr/share/info/* usr/share/locale/* var/cache/debconf/*-o
 find usr/share/doc -type f ! -name copyright -delete`;
 
 /** A cached tar of Debian as mmdebstrap installs it. */
-export async function debianRoot(debian: Debian, more: readonly string[], say: Say): Promise<string> {
+export async function debianRoot(debian: Debian, more: readonly string[], report: ReportProgress): Promise<string> {
   const wanted = [...packages, ...more];
   const versions = await debian.resolve(["?essential", "apt", ...wanted]);
-  const folder = await cached(debian.cache, "debian", [versions, cleanUp, debian.sourcesFile], async (draft) => {
+  const folder = await cached(debian.cache, "debian", [versions, cleanUp, debian.sourcesFile], async (temporary) => {
     // In a namespace its mounts end with it, however it ends.
     const mode = isRoot() && spawnSync("unshare", ["--mount", "true"]).status !== 0 ? "root" : "unshare";
     const options = [`--mode=${mode}`, "--variant=apt", "--dpkgopt=force-unsafe-io", `--include=${wanted.join(",")}`];
     const hooks = ["--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr", `--customize-hook=${cleanUp}`];
-    await runProgram(["mmdebstrap", ...options, ...hooks, suite, join(draft, "root.tar"), debian.sourcesFile], {
-      say: (line) => /^I: [a-z ]+\.{3}$/.test(line) && say(line.slice(3, -3)),
+    await runProgram(["mmdebstrap", ...options, ...hooks, suite, join(temporary, "root.tar"), debian.sourcesFile], {
+      say: (line) => /^I: [a-z ]+\.{3}$/.test(line) && report(line.slice(3, -3)),
       hint: "without root it needs user namespaces, and a line for you in /etc/subuid and /etc/subgid; else run this with sudo",
     });
   });
@@ -51,28 +51,31 @@ export async function debianRoot(debian: Debian, more: readonly string[], say: S
 }
 
 /** The cached file. `more`: further Debian packages. */
-export async function buildSystem(parts: Parts, more: readonly string[], say: Say): Promise<string> {
+export async function buildSystem(parts: Parts, more: readonly string[], report: ReportProgress): Promise<string> {
   const { debian, tools, kernel, aether, commandLine, identity } = parts;
-  const root = await debianRoot(debian, more, say);
+  const root = await debianRoot(debian, more, report);
   const changes = systemChanges[kernel.name];
-  const digests = bundleFiles(aether).map(({ name, from }) => [name, from === aether.node ? "" : digestOf(from)]);
+  const digests = bundleFiles(aether).map(({ name, from }) => [name, from === aether.node ? "" : computeDigest(from)]);
   const inputs = [identity, root, digests, commandLine, systemInit, rootScript, changes];
-  const folder = await cached(debian.cache, "system", inputs, async (draft) => {
-    say("root file system");
-    await fillOverlay(join(draft, "overlay"), parts, changes);
-    const rootBytes = await makeRoot(draft, root, changes.removed);
-    say("boot file");
+  const folder = await cached(debian.cache, "system", inputs, async (temporary) => {
+    report("root file system");
+    await fillOverlay(join(temporary, "overlay"), parts, changes);
+    const rootBytes = await makeRoot(temporary, root, changes.removed);
+    report("boot file");
     const init = { bytes: systemInit, executable: true };
     const initramfs = await packInitramfs({ ...(await tools.userland()), ...(await kernel.entries("boot")), init });
     const boot = { stub: tools.efiStub, kernel: kernel.image, initramfs };
     await writeFile(
-      join(draft, "boot.efi"),
+      join(temporary, "boot.efi"),
       makeUki({ ...boot, commandLine: `${commandLine} aether.root=aether-root-00000000` }),
     );
-    await writeFile(join(draft, "aether-system.json"), `${JSON.stringify({ format: 1, rootBytes, kernel: kernel.release })}\n`);
+    await writeFile(
+      join(temporary, "aether-system.json"),
+      `${JSON.stringify({ format: 1, rootBytes, kernel: kernel.release })}\n`,
+    );
     const entries = ["aether-system.json", "boot.efi", "root.ext4.zst"];
     const options = ["--format=ustar", "--owner=0", "--group=0", "--remove-files"];
-    await runProgram(["tar", ...options, "-cf", "aether-system.tar", ...entries], { cwd: draft });
+    await runProgram(["tar", ...options, "-cf", "aether-system.tar", ...entries], { cwd: temporary });
   });
   return join(folder, "aether-system.tar");
 }

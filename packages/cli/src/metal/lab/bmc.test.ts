@@ -6,10 +6,10 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { bmcListener, type Managed } from "./bmc.ts";
 import { consoleLines } from "./console-lines.ts";
-import { boxesOf } from "./lab-file.ts";
+import { listBoxes } from "./lab-file.ts";
 
 const did: string[] = [];
-const machines = boxesOf({ id: "00ab", machines: 2, bond: false }).map((box): Managed => ({
+const machines = listBoxes({ id: "00ab", machines: 2, bond: false }).map((box): Managed => ({
   box,
   ports: [{ name: "", vlan: null, isUp: true, forwarded: 0, dropped: 0 }],
   isOn: true,
@@ -18,7 +18,7 @@ const machines = boxesOf({ id: "00ab", machines: 2, bond: false }).map((box): Ma
   bootsFromMedium: false,
   on: () => void did.push(`${box.name} on`),
   cut: async (restarts) => void did.push(`${box.name} ${restarts === true ? "reset" : "off"}`),
-  setLink: (card, isUp) => void did.push(`${box.name} ${card} ${isUp}`),
+  setLink: (nic, isUp) => void did.push(`${box.name} ${nic} ${isUp}`),
 }));
 const server = createServer(bmcListener("secret", async () => machines));
 const host = (): string => `127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -10,7 +10,7 @@ export type Managed = Pick<
   Machine,
   "box" | "ports" | "isOn" | "poweredOn" | "fault" | "bootsFromMedium" | "on" | "cut" | "setLink"
 >;
-export type SystemResource = ReturnType<typeof systemOf>;
+export type SystemResource = ReturnType<typeof describeSystem>;
 type Answer = readonly [status: number, body?: object];
 
 export const systemsLink = "/redfish/v1/Systems";
@@ -34,7 +34,7 @@ export function bmcListener(password: string, machines: () => Promise<readonly M
     if (path === "/redfish/v1") return [200, { ...link("/redfish/v1/"), RedfishVersion: "1.6.0", Systems: link(systemsLink) }];
     if (!timingSafeEqual(login, digest(request.headers.authorization ?? "")))
       return refusal(401, "the user or the password is wrong");
-    return route(await machines(), request.method ?? "", path, await bodyOf(request));
+    return route(await machines(), request.method ?? "", path, await readBody(request));
   }
   return (request, response) =>
     void answer(request)
@@ -55,7 +55,7 @@ async function route(machines: readonly Managed[], method: string, path: string,
   if (machine === undefined) return refusal(404, "there is no such resource");
   switch (`${method} ${below.join("/")}`) {
     case "GET ":
-      return [200, systemOf(machine)];
+      return [200, describeSystem(machine)];
     case "PATCH ":
       return overrideBoot(machine, at(body, "Boot"));
     case `POST ${resetAction}`: {
@@ -65,9 +65,9 @@ async function route(machines: readonly Managed[], method: string, path: string,
       return [204];
     }
     case "POST Actions/Oem/Aether.SetLink": {
-      const [card, isUp] = [machine.ports.findIndex((_, index) => index + 1 === at(body, "Card")), at(body, "Up")];
-      if (card === -1 || typeof isUp !== "boolean") return refusal(400, "Card must be a card's number, and Up true or false");
-      machine.setLink(card, isUp);
+      const [nic, isUp] = [machine.ports.findIndex((_, index) => index + 1 === at(body, "Card")), at(body, "Up")];
+      if (nic === -1 || typeof isUp !== "boolean") return refusal(400, "Card must be a card's number, and Up true or false");
+      machine.setLink(nic, isUp);
       return [204];
     }
     default:
@@ -83,7 +83,7 @@ function overrideBoot(machine: Managed, boot: unknown): Answer {
   return [204];
 }
 
-function systemOf({ box, ports, isOn, poweredOn, fault, bootsFromMedium }: Managed) {
+function describeSystem({ box, ports, isOn, poweredOn, fault, bootsFromMedium }: Managed) {
   const own = `${systemsLink}/${box.name}`;
   return {
     ...link(own),
@@ -110,7 +110,7 @@ function systemOf({ box, ports, isOn, poweredOn, fault, bootsFromMedium }: Manag
 const link = (path: string) => ({ "@odata.id": path });
 const refusal = (status: number, message: string): Answer => [status, { error: { code: "Base.1.0.GeneralError", message } }];
 
-async function bodyOf(request: IncomingMessage): Promise<unknown> {
+async function readBody(request: IncomingMessage): Promise<unknown> {
   let text = "";
   for await (const chunk of request) {
     text += (chunk as Buffer).toString();

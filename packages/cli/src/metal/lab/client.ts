@@ -4,14 +4,14 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { isAlive } from "@aether/cloud/internal/local/process-table";
 import { redfish } from "@aether/node/internal/fencing/devices/redfish/service";
 import { realPace, Session } from "@aether/node/internal/fencing/bmc/session";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { resetAction, systemsLink, type SystemResource } from "./bmc.ts";
-import { bmcUser, boxesOf, labFiles, readJson, type BmcAccess, type Box, type Lab, type LabFiles } from "./lab-file.ts";
+import { bmcUser, listBoxes, labFiles, readJson, type BmcAccess, type Box, type Lab, type LabFiles } from "./lab-file.ts";
 
 export interface FoundLab {
   readonly lab: Lab;
@@ -19,7 +19,7 @@ export interface FoundLab {
 }
 
 export async function findLab(call: Invocation, shell: Shell): Promise<FoundLab> {
-  const { name } = (await contextOf(call, shell)).cluster;
+  const { name } = (await resolveContext(call, shell)).cluster;
   const files = labFiles(shell.home, name);
   const lab = await readJson<Lab>(files.lab);
   if (lab === null) throw new Failure(exit.notFound, `cluster ${name} has no lab`, "make one: aether lab up --machines 2");
@@ -27,7 +27,7 @@ export async function findLab(call: Invocation, shell: Shell): Promise<FoundLab>
 }
 
 export function findBox(lab: Lab, name: string): Box {
-  const boxes = boxesOf(lab);
+  const boxes = listBoxes(lab);
   const box = boxes.find((one) => [one.name, one.serial.toLowerCase()].includes(name.toLowerCase()));
   if (box !== undefined) return box;
   throw new Failure(exit.notFound, `the lab has no box ${printable(name)}`, `it has ${boxes.map((one) => one.name).join(", ")}`);
@@ -63,7 +63,7 @@ export interface Bmc {
   readAll(boxes: readonly Box[]): Promise<readonly SystemResource[]>;
   reset(box: Box, type: string): Promise<unknown>;
   bootFromMedium(box: Box): Promise<unknown>;
-  setLink(box: Box, card: number, isUp: boolean): Promise<unknown>;
+  setLink(box: Box, nic: number, isUp: boolean): Promise<unknown>;
 }
 
 export async function withBmc<A>(files: LabFiles, use: (bmc: Bmc) => Promise<A>): Promise<A> {

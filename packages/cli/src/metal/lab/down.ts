@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
-import { contextOf } from "../../base/context/connection.ts";
+import { resolveContext } from "../../base/context/connection.ts";
 import { revokeToken, withImages } from "../image/tokens.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -14,20 +14,20 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { runningBmc } from "./client.ts";
 import { exampleFleet, systemName } from "./example.ts";
-import { boxesOf, labFiles, readJson, type Lab, type LabFiles } from "./lab-file.ts";
+import { listBoxes, labFiles, readJson, type Lab, type LabFiles } from "./lab-file.ts";
 import { removeRows } from "./rows.ts";
 
 const byHand = "aether machine retire NAME --keep-disks --force --reason gone";
 
 export const run: Run = async (call, shell) => {
-  const cluster = (await contextOf(call, shell)).cluster.name;
+  const cluster = (await resolveContext(call, shell)).cluster.name;
   const files = labFiles(shell.home, cluster);
   if (!existsSync(files.folder)) {
     printResult(call, shell, { deleted: [], forgotten: [] }, `cluster ${cluster} has no lab`);
     return exit.done;
   }
   const lab = await readJson<Lab>(files.lab).catch(() => null);
-  const deleted = lab === null ? [] : boxesOf(lab).map(({ name }) => name);
+  const deleted = lab === null ? [] : listBoxes(lab).map(({ name }) => name);
   await confirm(shell, "this ends the lab's machines and deletes their disks", call.switched("yes"));
   const forgotten = lab === null ? [] : await leaveCluster(call, shell, lab);
   await removeLab(files, lab);
@@ -56,7 +56,7 @@ async function leaveCluster(call: Invocation, shell: Shell, lab: Lab): Promise<r
       await revokeToken(api, lab.tokenId).catch((error: unknown) => {
         if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
       });
-      return removeRows(api, boxesOf(lab), (text) => progress.say(text));
+      return removeRows(api, listBoxes(lab), (text) => progress.say(text));
     });
   } catch (error) {
     if (error instanceof Failure) return error;

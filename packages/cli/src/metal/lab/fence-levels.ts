@@ -2,16 +2,16 @@
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { systemsLink } from "./bmc.ts";
 import { bmcUser, type BmcAccess, type Box } from "./lab-file.ts";
-import { rowsOf } from "./rows.ts";
+import { fetchMachines } from "./rows.ts";
 
 /** The function looks only at machines whose phase has changed since its last call. Levels that somebody else has declared stay. */
-export function levelDeclarer(
+export function fenceLevelDeclarer(
   { url, fingerprint }: BmcAccess,
   password: string,
 ): (api: Api, boxes: readonly Box[]) => Promise<void> {
   const phases = new Map<string, string>();
   return async (api, boxes) => {
-    for (const [at, row] of (await rowsOf(api, boxes)).entries()) {
+    for (const [at, row] of (await fetchMachines(api, boxes)).entries()) {
       if (row === undefined || row.phase === "retired" || phases.get(row.name) === row.phase) continue;
       const { levels, declared, outdated } = await clientOf(api).fences.levels(row.name);
       const isOfEarlierProcess = levels.some(

@@ -64,14 +64,14 @@ export function labFiles(home: string, cluster: string) {
 }
 export type LabFiles = ReturnType<typeof labFiles>;
 
-export function boxesOf({ id, machines, bond }: Pick<Lab, "id" | "machines" | "bond">): readonly Box[] {
+export function listBoxes({ id, machines, bond }: Pick<Lab, "id" | "machines" | "bond">): readonly Box[] {
   return Array.from({ length: machines }, (_, at) => {
     const number = `${at + 1}`.padStart(2, "0");
     return {
       name: `box${at + 1}`,
       serial: `LAB-${id.toUpperCase()}-${number}`,
       uuid: `ae7e0000-0000-4000-8000-0000${id}00${number}`,
-      macs: (bond ? [1, 2] : [1]).map((card) => `52:54:${id.slice(0, 2)}:${id.slice(2)}:${number}:0${card}`),
+      macs: (bond ? [1, 2] : [1]).map((nic) => `52:54:${id.slice(0, 2)}:${id.slice(2)}:${number}:0${nic}`),
     };
   });
 }

@@ -5,8 +5,8 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { findLab, runningBmc, withBmc } from "./client.ts";
-import { boxesOf } from "./lab-file.ts";
-import { rowsOf } from "./rows.ts";
+import { listBoxes } from "./lab-file.ts";
+import { fetchMachines } from "./rows.ts";
 import type { Port } from "./switch.ts";
 
 export interface BoxShown {
@@ -24,11 +24,11 @@ export interface BoxShown {
 
 export const run: Run = async (call, shell) => {
   const { lab, files } = await findLab(call, shell);
-  const boxes = boxesOf(lab);
+  const boxes = listBoxes(lab);
   const isRunning = (await runningBmc(files)) !== null;
   if (!isRunning) shell.err("note: the lab does not run; start it: aether lab up\n");
   const systems = isRunning ? await withBmc(files, (bmc) => bmc.readAll(boxes)) : [];
-  const rows = await withImages(call, shell, ({ api }) => rowsOf(api, boxes)).catch((error: unknown) => {
+  const rows = await withImages(call, shell, ({ api }) => fetchMachines(api, boxes)).catch((error: unknown) => {
     if (!(error instanceof Failure)) throw error;
     shell.err(`note: the cluster's side is unknown: ${error.message}\n`);
     return [];

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
 import type { Box, Lab } from "./lab-file.ts";
 import { firmware, machineCommand } from "./qemu-command.ts";
-import type { Port, Switch } from "./switch.ts";
+import type { Port, EthernetSwitch } from "./switch.ts";
 
 const diskGiB = { "hdd.img": 4, "ssd.img": 8 };
 const consoleBytesMax = 4 << 20;
@@ -23,10 +23,10 @@ export class Machine {
   fault: string | null = null;
   readonly #folder: string;
   readonly #lab: Lab;
-  readonly #switch: Switch;
+  readonly #switch: EthernetSwitch;
   #qemu: { readonly process: ChildProcess; readonly ended: Promise<void>; restarts: boolean } | null = null;
 
-  constructor(box: Box, lab: Lab, labFolder: string, ethernet: Switch) {
+  constructor(box: Box, lab: Lab, labFolder: string, ethernet: EthernetSwitch) {
     [this.box, this.#folder, this.#lab, this.#switch] = [box, join(labFolder, box.name), lab, ethernet];
     this.ports = box.macs.map((_, at) => ({
       name: `${box.name}/${at + 1}`,
@@ -63,10 +63,10 @@ export class Machine {
     await qemu.ended;
   }
 
-  setLink(card: number, isUp: boolean): void {
-    const port = this.ports[card];
+  setLink(nic: number, isUp: boolean): void {
+    const port = this.ports[nic];
     if (port !== undefined) port.isUp = isUp;
-    this.#order("set_link", { name: `card${card}`, up: isUp });
+    this.#order("set_link", { name: `card${nic}`, up: isUp });
   }
 
   #boot(): void {

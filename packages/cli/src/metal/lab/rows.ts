@@ -11,7 +11,7 @@ const reason = "aether lab down";
 const drainMs = 30_000;
 
 /** In the order of the boxes. Undefined: not discovered. */
-export async function rowsOf(api: Api, boxes: readonly Box[]): Promise<readonly (MachineShown | undefined)[]> {
+export async function fetchMachines(api: Api, boxes: readonly Box[]): Promise<readonly (MachineShown | undefined)[]> {
   const { items } = await allItems(api, route);
   return boxes.map(({ uuid }) => items.find(({ identity }) => identity.uuid === uuid));
 }
@@ -21,7 +21,7 @@ export async function removeRows(api: Api, boxes: readonly Box[], say: (text: st
   const { machines } = clientOf(api);
   const [removed, forceAt] = [[] as string[], performance.now() + drainMs];
   return waitFor({ what: "the machines are retired", withinMs: 2 * drainMs, everyMs: 300, say }, async () => {
-    const rows = (await rowsOf(api, boxes)).filter((row) => row !== undefined);
+    const rows = (await fetchMachines(api, boxes)).filter((row) => row !== undefined);
     for (const { name, phase, link, request } of rows) {
       const serves = phase === "active" || phase === "draining";
       const force = !serves || link !== "reachable" || performance.now() > forceAt;

@@ -17,13 +17,13 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { bmcListener } from "./bmc.ts";
-import { levelDeclarer } from "./fence-levels.ts";
-import { boxesOf, labFiles, readJson, writeJson, type BmcAccess, type Lab, type LabFiles } from "./lab-file.ts";
+import { fenceLevelDeclarer } from "./fence-levels.ts";
+import { listBoxes, labFiles, readJson, writeJson, type BmcAccess, type Lab, type LabFiles } from "./lab-file.ts";
 import { Machine } from "./machine.ts";
 import { gatewayCommand } from "./qemu-command.ts";
-import { Switch } from "./switch.ts";
+import { EthernetSwitch } from "./switch.ts";
 
-const [announceMs, lookMs, levelsMs] = [1_000, 250, 3_000];
+const [announceMs, pollMs, fenceLevelsMs] = [1_000, 250, 3_000];
 
 export const run: Run = async (call, shell) => {
   const files = labFiles(shell.home, call.arg("cluster"));
@@ -31,21 +31,21 @@ export const run: Run = async (call, shell) => {
   if (lab === null) throw new Failure(exit.notFound, `there is no lab in ${files.folder}`, "make one: aether lab up");
   const lock = await takeLock(files.lock, "lab", 0);
   if (!isLock(lock)) throw new Failure(exit.rejected, `process ${lock.pid} runs this lab`, "see: aether lab list");
-  const ethernet = new Switch();
+  const ethernet = new EthernetSwitch();
   setInterval(() => ethernet.announce(), announceMs);
   const gateway = startGateway(lab, files, ethernet);
   const machines: Machine[] = [];
   const access = await listen(files, async () => {
     // `aether lab up` may have added some.
-    const boxes = boxesOf((await readJson<Lab>(files.lab)) ?? lab);
+    const boxes = listBoxes((await readJson<Lab>(files.lab)) ?? lab);
     for (const box of boxes.slice(machines.length)) machines.push(new Machine(box, lab, files.folder, ethernet));
     return machines;
   });
   await writeJson(files.bmc, access);
-  void keepLevels(shell, lab, levelDeclarer(access, files.passwordReference), machines);
+  void keepFenceLevels(shell, lab, fenceLevelDeclarer(access, files.passwordReference), machines);
   const stop = { isAsked: false };
   for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => (stop.isAsked = true));
-  while (!stop.isAsked && existsSync(files.lab) && gateway.exitCode === null && gateway.signalCode === null) await sleep(lookMs);
+  while (!stop.isAsked && existsSync(files.lab) && gateway.exitCode === null && gateway.signalCode === null) await sleep(pollMs);
   await Promise.all(machines.map((machine) => machine.cut()));
   if (!existsSync(files.lab)) await rm(files.password, { force: true });
   else if (!stop.isAsked) throw new Failure(exit.failed, "the lab's gateway has ended", "start the lab again: aether lab up");
@@ -53,14 +53,14 @@ export const run: Run = async (call, shell) => {
 };
 
 /** After a failure the context is read again: its certificate or its members may have changed. */
-async function keepLevels(
+async function keepFenceLevels(
   shell: Shell,
   lab: Lab,
-  declare: ReturnType<typeof levelDeclarer>,
+  declare: ReturnType<typeof fenceLevelDeclarer>,
   machines: readonly Machine[],
 ): Promise<never> {
   let [connection, lastFault] = [undefined as Connection | undefined, ""];
-  for (; ; await sleep(levelsMs)) {
+  for (; ; await sleep(fenceLevelsMs)) {
     try {
       connection ??= await connectContext(chooseContext(await readContexts(shell.home), lab.context, undefined));
       await declare(
@@ -75,7 +75,7 @@ async function keepLevels(
   }
 }
 
-function startGateway({ ports }: Lab, { folder }: LabFiles, ethernet: Switch) {
+function startGateway({ ports }: Lab, { folder }: LabFiles, ethernet: EthernetSwitch) {
   const [program = "", ...words] = gatewayCommand(ports);
   const gateway = spawn(program, words, { cwd: folder, stdio: ["ignore", "ignore", "inherit", "pipe"] });
   ethernet.plug({ name: "gateway", vlan: null, isUp: true, forwarded: 0, dropped: 0 }, gateway.stdio[3] as Duplex);

@@ -2,14 +2,14 @@ import { duplexPair } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Switch, type Port } from "./switch.ts";
+import { EthernetSwitch, type Port } from "./switch.ts";
 
 const everyone = "ffffffffffff";
 const [a, b] = ["52540000000a", "52540000000b"];
 const frame = (to: string, from: string, tag = ""): string => `${to}${from}${tag}0800${"ab".repeat(46)}`;
 const framed = (hex: string): Buffer => Buffer.from((hex.length / 2).toString(16).padStart(8, "0") + hex, "hex");
 
-function plugged(ethernet: Switch, vlan: number | null) {
+function plugged(ethernet: EthernetSwitch, vlan: number | null) {
   const port: Port = { name: "box1/1", vlan, isUp: true, forwarded: 0, dropped: 0 };
   const [near, far] = duplexPair();
   ethernet.plug(port, near);
@@ -22,7 +22,7 @@ function plugged(ethernet: Switch, vlan: number | null) {
 
 describe("the lab's switch", () => {
   it("floods a frame until it has learnt where its receiver is", async () => {
-    const ethernet = new Switch();
+    const ethernet = new EthernetSwitch();
     const [one, two, three] = [plugged(ethernet, null), plugged(ethernet, null), plugged(ethernet, null)];
     one.send(frame(b, a));
     const flooded = framed(frame(b, a)).toString("hex");
@@ -32,7 +32,7 @@ describe("the lab's switch", () => {
   });
 
   it("passes only frames with the port's tag, and tags what it sends there", async () => {
-    const ethernet = new Switch();
+    const ethernet = new EthernetSwitch();
     const [box, gateway] = [plugged(ethernet, 100), plugged(ethernet, null)];
     for (const tag of ["", "81000065", "8100e064"]) box.send(frame(everyone, a, tag));
     expect(await gateway.take()).toBe(framed(frame(everyone, a)).toString("hex"));
@@ -42,7 +42,7 @@ describe("the lab's switch", () => {
   });
 
   it("carries nothing on a port that is down, and looks for its addresses elsewhere", async () => {
-    const ethernet = new Switch();
+    const ethernet = new EthernetSwitch();
     const [first, second, gateway] = [plugged(ethernet, null), plugged(ethernet, null), plugged(ethernet, null)];
     first.send(frame(everyone, a));
     await Promise.all([second.take(), gateway.take()]);
@@ -57,7 +57,7 @@ describe("the lab's switch", () => {
   });
 
   it("keeps a machine's own LLDP from the others", async () => {
-    const ethernet = new Switch();
+    const ethernet = new EthernetSwitch();
     const [one, two] = [plugged(ethernet, null), plugged(ethernet, null)];
     one.send(frame("0180c200000e", a));
     expect(await two.take()).toBe("");
@@ -66,7 +66,7 @@ describe("the lab's switch", () => {
   it("finds the frames wherever the stream is cut, and skips those that are too short", () =>
     fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 99 }), fc.uint8Array({ maxLength: 17 }), async (size, runt) => {
-        const ethernet = new Switch();
+        const ethernet = new EthernetSwitch();
         const [one, two] = [plugged(ethernet, null), plugged(ethernet, null)];
         const whole = framed(frame(b, a));
         const bytes = Buffer.concat([whole, framed(Buffer.from(runt).toString("hex")), whole]);
@@ -78,7 +78,7 @@ describe("the lab's switch", () => {
     ));
 
   it("unplugs a cable that announces more than a frame can hold", async () => {
-    const one = plugged(new Switch(), null);
+    const one = plugged(new EthernetSwitch(), null);
     one.far.write(Buffer.from("7fffffff", "hex"));
     await turn();
     expect(one.near.destroyed).toBe(true);

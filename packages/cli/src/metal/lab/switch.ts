@@ -16,7 +16,7 @@ const switchMac = Buffer.from("02ae7e000001", "hex");
 const [frameBytesMax, queuedBytesMax, addressesMax] = [65_536, 4 << 20, 1_024];
 const tagType = 0x81_00;
 
-export class Switch {
+export class EthernetSwitch {
   readonly #cables = new Map<Port, Duplex>();
   readonly #learnt = new Map<number, Port>();
 

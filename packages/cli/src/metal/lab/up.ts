@@ -30,7 +30,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { startLab, withBmc } from "./client.ts";
 import { exampleFleet, systemName } from "./example.ts";
 import {
-  boxesOf,
+  listBoxes,
   labFiles,
   labNetwork,
   machinesMax,
@@ -56,7 +56,7 @@ export const run: Run = (call, shell) => {
     const files = labFiles(shell.home, cluster);
     return alone(join(files.folder, "up"), async () => {
       const old = await readJson<Lab>(files.lab);
-      const wanted = wantedOf(old, given, call);
+      const wanted = chooseLabSize(old, given, call);
       const gib = wanted.machines - (old?.machines ?? 0);
       if (gib * 2 ** 30 > freemem()) shell.err(`warning: the machines take ${gib} GiB of memory, and less is free\n`);
       const step = steps([...systemSteps, "make the generic image", "switch the machines on"], shell);
@@ -68,11 +68,11 @@ export const run: Run = (call, shell) => {
       );
       await writeJson(files.lab, lab);
       await step(
-        () => switchOn(lab, files, cluster, shell),
+        () => powerOn(lab, files, cluster, shell),
         () => `${counted(lab.machines, "machine")}, ${lab.hasKvm ? "with KVM" : "emulated: KVM does not work here"}`,
       );
       const fleetFile = lab.fleetFile !== null && existsSync(lab.fleetFile) ? lab.fleetFile : files.example;
-      const machines = boxesOf(lab).map(({ name, ...box }) => ({ box: name, ...box }));
+      const machines = listBoxes(lab).map(({ name, ...box }) => ({ box: name, ...box }));
       printResult(call, shell, { machines, kvm: lab.hasKvm, system, fleetFile }, nextSteps(lab, fleetFile));
       return exit.done;
     });
@@ -88,7 +88,7 @@ async function memberPorts({ api, context }: Connection, home: string): Promise<
 }
 
 /** A lab that exists can only grow. */
-function wantedOf(
+function chooseLabSize(
   old: Lab | null,
   { machines, vlan }: Record<"machines" | "vlan", number | undefined>,
   call: Invocation,
@@ -133,13 +133,13 @@ async function offer(text: string, file: string): Promise<string | null> {
   return (await readFile(file, "utf8").catch(() => null)) === text ? file : null;
 }
 
-async function switchOn(lab: Lab, files: LabFiles, cluster: string, shell: Shell): Promise<void> {
+async function powerOn(lab: Lab, files: LabFiles, cluster: string, shell: Shell): Promise<void> {
   await startLab(files, cluster, shell);
   await withBmc(files, async (bmc) => {
-    for (const box of boxesOf(lab)) await bmc.reset(box, "On");
+    for (const box of listBoxes(lab)) await bmc.reset(box, "On");
     // QEMU refuses a command line at once. `lab list` and `lab wait` show later failures.
     await sleep(500);
-    for (const box of boxesOf(lab)) {
+    for (const box of listBoxes(lab)) {
       const { fault } = (await bmc.read(box)).Oem.Aether;
       if (fault !== null)
         throw new Failure(exit.failed, `${box.name} did not start: ${printable(fault)}`, "remove the cause, then: aether lab up");

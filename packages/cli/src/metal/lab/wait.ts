@@ -11,11 +11,11 @@ import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import type { SystemResource } from "./bmc.ts";
 import { findLab, withBmc } from "./client.ts";
-import { boxesOf } from "./lab-file.ts";
-import { rowsOf } from "./rows.ts";
+import { listBoxes } from "./lab-file.ts";
+import { fetchMachines } from "./rows.ts";
 
 /** `next`: nothing happens before somebody types this. */
-interface Standing {
+interface BoxStatus {
   readonly text: string;
   readonly isActive?: boolean;
   readonly next?: string;
@@ -26,23 +26,23 @@ const stuckMs = 10_000;
 
 export const run: Run = async (call, shell) => {
   const { lab, files } = await findLab(call, shell);
-  const [boxes, progress] = [boxesOf(lab), follow(shell)];
+  const [boxes, progress] = [listBoxes(lab), follow(shell)];
   const waiting = { what: "all machines are active", withinMs: call.duration("timeout") ?? 600_000, everyMs: 1_000 };
   let [before, changed] = [[] as readonly string[], performance.now()];
   const rows = await withImages(call, shell, ({ api }) =>
     withBmc(files, (bmc) =>
       waitFor({ ...waiting, hint: "see what a machine says: aether lab console BOX" }, async () => {
-        const [systems, found] = await Promise.all([bmc.readAll(boxes), rowsOf(api, boxes).catch(waitOutOutage)]);
+        const [systems, found] = await Promise.all([bmc.readAll(boxes), fetchMachines(api, boxes).catch(waitOutOutage)]);
         if ("waiting" in found) {
           if (!before.includes(found.waiting)) progress.tell(found.waiting);
           before = [found.waiting];
           return found;
         }
-        const standings = systems.map((system, at) => standingOf(system, found[at]));
-        const news = standings.filter(({ text }) => !before.includes(text));
+        const statuses = systems.map((system, at) => boxStatus(system, found[at]));
+        const news = statuses.filter(({ text }) => !before.includes(text));
         for (const { text } of news) progress.tell(text);
-        [before, changed] = [standings.map(({ text }) => text), news.length > 0 ? performance.now() : changed];
-        const open = standings.filter(({ isActive }) => isActive !== true);
+        [before, changed] = [statuses.map(({ text }) => text), news.length > 0 ? performance.now() : changed];
+        const open = statuses.filter(({ isActive }) => isActive !== true);
         if (open[0] === undefined) return { ready: found };
         if (open.every(({ next }) => next !== undefined) && performance.now() - changed > stuckMs)
           throw new Failure(exit.notReady, open.map(({ text }) => text).join("\n  "), open[0].next ?? "");
@@ -60,7 +60,7 @@ export const run: Run = async (call, shell) => {
   return exit.done;
 };
 
-function standingOf({ Id: box, PowerState, Oem }: SystemResource, row: MachineShown | undefined): Standing {
+function boxStatus({ Id: box, PowerState, Oem }: SystemResource, row: MachineShown | undefined): BoxStatus {
   const { fault } = Oem.Aether;
   if (PowerState === "Off")
     return { text: `${box} is off${fault === null ? "" : `: ${printable(fault)}`}`, next: `aether lab power ${box} on` };

@@ -6,7 +6,7 @@ import { withMachine } from "./api.ts";
 
 const withNode: readonly MachineShown["phase"][] = ["active", "draining", "reprovisioning", "rescue", "failed"];
 
-export function nodeOf({ name, node, phase }: MachineShown): string {
+export function requireNode({ name, node, phase }: MachineShown): string {
   if (node !== null && withNode.includes(phase)) return node;
   throw new Failure(exit.rejected, `machine ${name} is ${phase}, and has no running node`, `see: aether machine history ${name}`);
 }
@@ -15,6 +15,6 @@ export const byNode =
   (command: CommandSpec): Run =>
   async (call, shell) => {
     let node = "";
-    await withMachine(call, shell, async (_api, machine) => (node = nodeOf(machine)));
+    await withMachine(call, shell, async (_api, machine) => (node = requireNode(machine)));
     return (await command.load()).run({ ...call, command, args: { node }, arg: () => node }, shell);
   };

@@ -48,7 +48,7 @@ export async function followMachines(
         advanced = true;
       }
       seen.set(name, machine);
-      const failure = goal.isReached(machine) ? null : obstacleOf(machine, goal);
+      const failure = goal.isReached(machine) ? null : findFailure(machine, goal);
       if (failure) failures.push(failure);
       if (failure !== undefined) open.delete(name);
     }
@@ -82,7 +82,7 @@ function waitingText(machine: MachineDetail): string {
 }
 
 /** Undefined while it is on its way. */
-function obstacleOf(machine: MachineDetail, goal: Goal): Failure | undefined {
+function findFailure(machine: MachineDetail, goal: Goal): Failure | undefined {
   const { name, phase, request, failure, held, waits } = machine;
   const next = printable(waits?.next ?? `aether machine show ${name}`);
   if (phase === "failed" && request === null)

@@ -76,13 +76,13 @@ async function watch(read: () => Promise<readonly MachineShown[]>, call: Invocat
   const lasting = columns.filter((column) => column !== age && (call.output === "wide" || column.wide !== true));
   const cellsOf = (machine: MachineShown) => lasting.map(({ cell }) => cell(machine));
   for await (const { now, before = [] } of poll(shell, read)) {
-    if (shell.outIsTerminal && call.output !== "json") shell.out(clearScreen + screenOf(sorted(now), call, shell));
+    if (shell.outIsTerminal && call.output !== "json") shell.out(clearScreen + renderScreen(sorted(now), call, shell));
     else shell.out(changeLines(before, now, cellsOf, call.output === "json"));
   }
 }
 
 /** When not all fit, those that wait for a person come first, then those on their way. */
-function screenOf(machines: readonly MachineShown[], call: Invocation, shell: Shell): string {
+function renderScreen(machines: readonly MachineShown[], call: Invocation, shell: Shell): string {
   const [room, rank] = [rowsOnScreen(shell), ({ held, waits }: MachineShown) => (held ? 0 : waits === null ? 2 : 1)];
   const shown = machines.length <= room ? machines : machines.toSorted((a, b) => rank(a) - rank(b)).slice(0, room);
   const [active, held] = [machines.filter(({ phase }) => phase === "active"), machines.filter((machine) => machine.held)];

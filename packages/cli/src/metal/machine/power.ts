@@ -6,7 +6,7 @@ import { powerOperation } from "../../fencing/fence/power.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { withMachine } from "./api.ts";
-import { nodeOf } from "./by-node.ts";
+import { requireNode } from "./by-node.ts";
 import { machinePowerActions } from "./commands.ts";
 
 export const power: Run = (call, shell) => {
@@ -16,7 +16,8 @@ export const power: Run = (call, shell) => {
       `${JSON.stringify(call.arg("action").slice(0, 64))} is none of ${machinePowerActions.join(", ")}`,
       "for example: aether machine power worker-1 status",
     );
-  if (action === "confirm-off") return withMachine(call, shell, (api, machine) => confirmOff(api, nodeOf(machine), call, shell));
+  if (action === "confirm-off")
+    return withMachine(call, shell, (api, machine) => confirmOff(api, requireNode(machine), call, shell));
   const operation = powerOperation(call, shell);
   return withMachine(call, shell, async (api, { name }) => {
     const { target, switches } = await clientOf(api).machinePower.switch(name);

@@ -45,7 +45,7 @@ export const approve: Run = (call, shell) =>
     await finish(api, asked, active, call, shell);
   });
 
-function forceOf(call: Invocation) {
+function parseForceFlags(call: Invocation) {
   const [force, reason] = [call.switched("force"), call.text("reason")];
   if (force && (reason ?? "").trim() === "") throw usage("--force needs --reason", "say why: it stays in the history");
   return { force, reason };
@@ -79,7 +79,7 @@ const installing =
   (call, shell) =>
     withMachine(call, shell, async (api, before) => {
       const { pool, ...choice } = choiceOf(call);
-      const options = { ...choice, pool, ...forceOf(call) };
+      const options = { ...choice, pool, ...parseForceFlags(call) };
       const isRefused = verb === "install" && hasNode(before);
       const disks = isRefused ? [] : await consentedDisks(api, before, { verb: "install", ...choice }, call, shell);
       const asked = await ask(before.name, clientOf(api).machines[verb](before.name, once({ body: { ...options, disks } })));
@@ -93,7 +93,7 @@ export const reinstall = installing("reinstall");
 export const release: Run = (call, shell) =>
   withMachine(call, shell, async (api, machine) => {
     const body = {
-      ...forceOf(call),
+      ...parseForceFlags(call),
       disks: hasNode(machine) ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [],
     };
     const goal: Goal = { what: "released", isReached: ({ request, disks }) => request === null && disks === "clean" };
@@ -102,7 +102,7 @@ export const release: Run = (call, shell) =>
 
 export const retire: Run = (call, shell) =>
   withMachine(call, shell, async (api, machine) => {
-    const [options, keepDisks] = [forceOf(call), call.switched("keep-disks")];
+    const [options, keepDisks] = [parseForceFlags(call), call.switched("keep-disks")];
     if (keepDisks && call.switched("consent-wipe"))
       throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
     const wipes = !keepDisks && hasNode(machine);

@@ -1,5 +1,5 @@
 /** `aether alert list|show|history|ack` and `aether alert silence …`. */
-import { alertsLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
+import { alertsFeatureLevel, asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { AlertShown, EpisodeShown, SilenceShown } from "@aether/core/internal/monitoring/alert/shapes";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -11,7 +11,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Paint, Shell } from "../../base/terminal/shell.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
-import { spanOf } from "../../base/terminal/span.ts";
+import { parseSpanFlag } from "../../base/terminal/span.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { hinted, nearRule } from "./near-names.ts";
 import { withAlerts } from "./with-alerts.ts";
@@ -37,10 +37,10 @@ const table = <Row>(
 export const list = withAlerts(async (api, call, shell) => {
   const answer = await clientOf(api).alerts.list({ query: readQuery(call) });
   // Below the level nothing is judged, which must not read as good news.
-  if (answer.alerts.length === 0 && ((await clientOf(api).health.member()).featureLevel ?? 1) < alertsLevel)
+  if (answer.alerts.length === 0 && ((await clientOf(api).health.member()).featureLevel ?? 1) < alertsFeatureLevel)
     throw new Failure(
       exit.rejected,
-      `alerts need feature level ${alertsLevel}, and this cluster is below it`,
+      `alerts need feature level ${alertsFeatureLevel}, and this cluster is below it`,
       "see: aether cluster upgrade --help",
     );
   const columns: readonly Column<AlertShown>[] = [
@@ -63,7 +63,7 @@ const lasted = ({ since, resolved }: EpisodeShown): string =>
 export const show = withAlerts(async (api, call, shell) => {
   const alert = await named(api, call)
     .then((id) => clientOf(api).alerts.get(id, { query: readQuery(call) }))
-    .catch(hinted(() => nearRule(api, patternOf(call))));
+    .catch(hinted(() => nearRule(api, parsePattern(call))));
   const { id, severity, summary, since, resolved, acknowledged, next, subjects, silences, episodes, flapping } = alert;
   const note = (text: string): string => (text === "" ? "" : `: ${text}`);
   const facts = [
@@ -116,15 +116,15 @@ type Matched = { readonly index: number; readonly answer: { readonly alerts: rea
 export const ack = withAlerts(async (api, call, shell) => {
   const options = once({ body: { note: call.text("reason") ?? "" } });
   const { answer, index } = (await clientOf(api)
-    .alerts.acknowledge(patternOf(call), options)
-    .catch(hinted(() => nearRule(api, patternOf(call))))) as Matched;
+    .alerts.acknowledge(parsePattern(call), options)
+    .catch(hinted(() => nearRule(api, parsePattern(call))))) as Matched;
   printResult(call, shell, { ...answer, index }, `acknowledged ${printable(someOf(answer.alerts, 5))}`);
   return exit.done;
 });
 
 export const silence = withAlerts(async (api, call, shell) => {
-  const forMs = spanOf("for", call.text("for") ?? "1h", 30 * 86_400_000);
-  const [pattern, body] = [patternOf(call), { forMs, because: call.text("reason") ?? "" }];
+  const forMs = parseSpanFlag("for", call.text("for") ?? "1h", 30 * 86_400_000);
+  const [pattern, body] = [parsePattern(call), { forMs, because: call.text("reason") ?? "" }];
   const { answer, index } = (await clientOf(api).alerts.silence(pattern, once({ body }))) as Matched;
   const words = `${pattern} is silenced until ${momentText(answer.until ?? 0)} UTC; it matches ${counted(answer.alerts.length, "alert")} now`;
   printResult(call, shell, { pattern, ...answer, index }, words);
@@ -133,7 +133,7 @@ export const silence = withAlerts(async (api, call, shell) => {
 });
 
 export const unsilence = withAlerts(async (api, call, shell) => {
-  const pattern = patternOf(call);
+  const pattern = parsePattern(call);
   const { index } = await clientOf(api).alerts.unsilence(pattern, once());
   printResult(call, shell, { pattern, index }, `the silence of ${pattern} has ended`);
   return exit.done;
@@ -151,7 +151,7 @@ export const silences = withAlerts(async (api, call, shell) => {
   return exit.done;
 });
 
-function patternOf(call: Invocation): string {
+function parsePattern(call: Invocation): string {
   const pattern = asPattern(call.arg("alert"));
   if (/^[a-z0-9*-]{1,40}:[!-~]{1,256}$/.test(pattern)) return pattern;
   throw usage(
@@ -162,7 +162,7 @@ function patternOf(call: Invocation): string {
 
 /** The one alert that is meant. Resolved ones count only when none fires. */
 async function named(api: Api, call: Invocation): Promise<string> {
-  const pattern = patternOf(call);
+  const pattern = parsePattern(call);
   if (!pattern.includes("*")) return pattern;
   const { alerts } = await clientOf(api).alerts.list({ query: readQuery(call) });
   const firing = alerts.filter(({ id }) => matches(pattern, id));

@@ -1,11 +1,11 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
+import { alertsFeatureLevel } from "@aether/core/internal/monitoring/alert/names";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
-import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/internal/monitoring/health/wording";
+import { noQuorumReason, buildReason, withStatus } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
 import { clientOf } from "../../base/context/api.ts";
-import { connectContext, contextOf, type Connection } from "../../base/context/connection.ts";
+import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../../base/context/https-api.ts";
 import { staleNote } from "../../base/context/stale-reads.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -21,7 +21,7 @@ import { paintSeverity } from "./alerts.ts";
 const noticeMs = 5_000;
 
 export const run: Run = async (call, shell) => {
-  const context = await contextOf(call, shell);
+  const context = await resolveContext(call, shell);
   const tenant = await ownTenant(context);
   // Every member would refuse, which looks like a lost quorum.
   if (tenant !== undefined)
@@ -31,21 +31,21 @@ export const run: Run = async (call, shell) => {
       "see: aether workload list",
     );
   const connection = await connectContext(context);
-  const { view, told } = await look(connection, shell.home).finally(() => connection.close());
+  const { view, told } = await fetchHealth(connection, shell.home).finally(() => connection.close());
   const facts = told ?? seenFromHere(view);
-  const verdict = withJudgement({ ...facts, reasons: [...facts.reasons, ...ownReasons(view)] });
+  const verdict = withStatus({ ...facts, reasons: [...facts.reasons, ...ownReasons(view)] });
   const isStale = told !== null && !told.quorum.holds;
   printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
   if (isStale) shell.err(staleNote);
-  if ((view.featureLevel ?? alertsLevel) < alertsLevel)
-    shell.err(`note: only members are judged; alerts need feature level ${alertsLevel}\n`);
+  if ((view.featureLevel ?? alertsFeatureLevel) < alertsFeatureLevel)
+    shell.err(`note: only members are judged; alerts need feature level ${alertsFeatureLevel}\n`);
   if (verdict.status === "down") return exit.notReady;
   return verdict.status === "healthy" || (verdict.status === "warning" && call.text("fail-on") === "critical")
     ? exit.done
     : exit.failed;
 };
 
-async function look(
+async function fetchHealth(
   connection: Connection,
   home: string,
 ): Promise<{ readonly view: ClusterView; readonly told: Verdict | null }> {
@@ -93,13 +93,13 @@ function seenFromHere({ name, index, leader, quorum, members, otherCluster }: Cl
         ...(quorum.holds ? [] : [noQuorumReason(quorum)]),
         ...down.map((member) => {
           const provider = member.machine?.provider ?? (member.host === undefined ? "local" : "hosts");
-          return reasonOf("member-down", "warning", downFinding(member.name, provider as "local", quorum.holds), {
+          return buildReason("member-down", "warning", downFinding(member.name, provider as "local", quorum.holds), {
             noun: "node",
             id: member.name,
           });
         }),
       ]
-    : [reasonOf("no-quorum", "critical", otherCluster === true ? other : nobody)];
+    : [buildReason("no-quorum", "critical", otherCluster === true ? other : nobody)];
   return { index, cluster: name, member: null, leader, quorum, reasons, alerts: { critical: 0, warning: 0, silenced: 0 } };
 }
 
@@ -110,7 +110,7 @@ function ownReasons({ digests, members }: ClusterView): readonly Reason[] {
   return [
     ...(digests.equal === false
       ? [
-          reasonOf("states-differ", "critical", {
+          buildReason("states-differ", "critical", {
             summary: `the members' states differ at index ${digests.index}`,
             next,
             needsPerson: true,
@@ -120,7 +120,7 @@ function ownReasons({ digests, members }: ClusterView): readonly Reason[] {
     ...(invalid.length === 0
       ? []
       : [
-          reasonOf("certificate-invalid", "critical", {
+          buildReason("certificate-invalid", "critical", {
             summary: `a certificate is not valid now at ${invalid.join(", ")}: ${outOfDateHint}`,
             next,
           }),

@@ -16,7 +16,7 @@ import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLines } from "../../base/terminal/text-file.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { checked, nameOf, parseList } from "../../workloads/tenancy/change.ts";
+import { checked, parseName, parseList } from "../../workloads/tenancy/change.ts";
 import { didYouMean, hinted, nearReceiver } from "./near-names.ts";
 import { withAlerts } from "./with-alerts.ts";
 
@@ -71,12 +71,12 @@ export const list = withAlerts(async (api, call, shell) => {
 });
 
 export const set = withAlerts(async (api, call, shell) => {
-  const name = nameOf(call, RuleName);
+  const name = parseName(call, RuleName);
   const all = await readReceivers(api);
   const before = all.find((one) => one.name === name);
   if (before === undefined && call.text("type") === undefined)
     throw usage(`there is no receiver ${name}, and a new one needs --type`, didYouMean(name, all) ?? help);
-  const target = await targetOf(call, before?.target);
+  const target = await parseTarget(call, before?.target);
   const foreign = target.type === "heartbeat" ? ["severity", "only"].find((flag) => call.text(flag) !== undefined) : undefined;
   if (foreign !== undefined) throw usage(`a heartbeat carries no alerts, and has no --${foreign}`, help);
   const only = call.text("only");
@@ -103,14 +103,14 @@ export const set = withAlerts(async (api, call, shell) => {
 const flagOf = (field: string): string => field.replace(/Ms$/, "").replace(/^(?:from|to)$/, "$&-address");
 
 /** Its errors never repeat a value, which may be a secret. */
-async function targetOf(call: Invocation, before: Target | undefined): Promise<Target> {
+async function parseTarget(call: Invocation, before: Target | undefined): Promise<Target> {
   const type = call.text("type") ?? before?.type;
   const fields = Target.members.find((member) => member.fields.type.literal === type)?.fields;
   if (fields === undefined) throw usage(`there is no receiver of the type ${printable(type ?? "")}`, help);
   const target: Record<string, unknown> =
     before?.type === type ? { ...before } : { type, ...(type === "heartbeat" && { everyMs: 60_000 }) };
   for (const field of new Set(Target.members.flatMap((member) => Object.keys(member.fields)))) {
-    const value = field === "type" ? undefined : await valueOf(call, field);
+    const value = field === "type" ? undefined : await readFieldValue(call, field);
     const schema = (fields as Readonly<Record<string, Schema.Codec<unknown, unknown> | undefined>>)[field];
     if (value !== undefined && schema === undefined)
       throw usage(`a receiver of the type ${type} has no --${flagOf(field)}`, help);
@@ -135,7 +135,7 @@ function refuseMovedCredentials(call: Invocation, before: Target, after: Target)
 }
 
 /** Null for `none`. */
-async function valueOf(call: Invocation, field: string): Promise<unknown> {
+async function readFieldValue(call: Invocation, field: string): Promise<unknown> {
   if (field === "everyMs") return call.duration("every");
   const text = call.text(flagOf(field))?.trim();
   if (text === undefined || text === "none") return text && null;
@@ -157,7 +157,7 @@ async function valueOf(call: Invocation, field: string): Promise<unknown> {
 
 const change = (verb: "remove" | "pause" | "resume", words: string) =>
   withAlerts(async (api, call, shell) => {
-    const name = nameOf(call, RuleName);
+    const name = parseName(call, RuleName);
     const { index } = await clientOf(api)
       .receivers[verb](name, once())
       .catch(hinted(() => nearReceiver(api, name)));
@@ -172,7 +172,7 @@ export const resume = change("resume", "is told of alerts again");
 export const test = withAlerts(async (api, call, shell) => {
   const active = async () =>
     (await readReceivers(api)).flatMap(({ name, state }) => (state === "paused" || state === "restored" ? [] : name));
-  const names = call.args["name"] === undefined ? await active() : [nameOf(call, RuleName)];
+  const names = call.args["name"] === undefined ? await active() : [parseName(call, RuleName)];
   if (names.length === 0) throw new Failure(exit.notFound, "there is no receiver to test", "see: aether alert receiver list");
   for (const name of names)
     await clientOf(api)

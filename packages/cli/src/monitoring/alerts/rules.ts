@@ -15,9 +15,9 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { nameOf } from "../../workloads/tenancy/change.ts";
+import { parseName } from "../../workloads/tenancy/change.ts";
 import { didYouMean, hinted, nearRule } from "./near-names.ts";
-import { scopeOf } from "./scope.ts";
+import { parseScope } from "./scope.ts";
 import { withAlerts } from "./with-alerts.ts";
 
 const help = "see: aether alert rule set --help";
@@ -46,7 +46,7 @@ export const list = withAlerts(async (api, call, shell) => {
 });
 
 export const set = withAlerts(async (api, call, shell) => {
-  const [name, changes, rules] = [nameOf(call, RuleName), changesOf(call), await readRules(api)];
+  const [name, changes, rules] = [parseName(call, RuleName), parseChanges(call), await readRules(api)];
   const before = rules.find((rule) => rule.name === name);
   const { kind } = changes;
   if (before === undefined && kind === undefined) {
@@ -74,7 +74,7 @@ export const set = withAlerts(async (api, call, shell) => {
 });
 
 export const remove = withAlerts(async (api, call, shell) => {
-  const name = nameOf(call, RuleName);
+  const name = parseName(call, RuleName);
   const { index } = await clientOf(api)
     .alertRules.remove(name, once())
     .catch(hinted(() => nearRule(api, `${name}:*`)));
@@ -84,14 +84,14 @@ export const remove = withAlerts(async (api, call, shell) => {
 });
 
 /** Undefined removes a setting. */
-function changesOf(call: Invocation): Record<string, unknown> & Pick<RuleSettings, "kind"> {
+function parseChanges(call: Invocation): Record<string, unknown> & Pick<RuleSettings, "kind"> {
   const [kind, other] = kinds.filter((flag) => call.text(flag) !== undefined);
   if (other !== undefined) throw usage(`--${kind} and --${other} cannot be combined`, "make two rules");
   if (call.switched("on") && call.switched("off")) throw usage("--on and --off cannot be combined", help);
   if ((call.duration("over") ?? Infinity) < 20_000) throw usage("--over is at least 20s", "nodes are measured every 10 s");
-  const [watched, scope, subjects] = [kind && call.text(kind), scopeOf(call), call.text("subjects")];
+  const [watched, scope, subjects] = [kind && call.text(kind), parseScope(call), call.text("subjects")];
   const given = {
-    ...Object.fromEntries(numberFlags.map((flag) => [flag, numberOf(call, flag)])),
+    ...Object.fromEntries(numberFlags.map((flag) => [flag, parseNumberFlag(call, flag)])),
     ...Object.fromEntries(["over", "for", "clear"].map((flag) => [`${flag}Ms`, call.duration(flag)])),
     severity: call.text("severity"),
     enabled: call.switched("on") || call.switched("off") ? call.switched("on") : undefined,
@@ -126,7 +126,7 @@ function refuseUnclearUnits(call: Invocation, watched: unknown, flags: readonly 
   }
 }
 
-function numberOf(call: Invocation, flag: string): number | null | undefined {
+function parseNumberFlag(call: Invocation, flag: string): number | null | undefined {
   const text = call.text(flag);
   if (text === undefined) return undefined;
   if (text === "none") return flag === "band" ? 0 : null;

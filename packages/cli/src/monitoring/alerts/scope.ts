@@ -3,7 +3,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
 
 /** What --node, --label, --class or --pool names: "pool:gpu". */
-export function scopeOf(call: Invocation): string | undefined {
+export function parseScope(call: Invocation): string | undefined {
   const [kind, other] = scopeKinds.filter((flag) => call.text(flag) !== undefined);
   if (kind === undefined) return undefined;
   if (other !== undefined) throw usage(`--${kind} and --${other} cannot be combined`, "give such nodes a label, and name that");

@@ -1,4 +1,4 @@
-import { alertsLevel } from "@aether/core/internal/monitoring/alert/names";
+import { alertsFeatureLevel } from "@aether/core/internal/monitoring/alert/names";
 import type { Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -8,6 +8,6 @@ type Use = (api: Api, call: Invocation, shell: Shell) => Promise<number>;
 
 /** `use` stays at hand, so that a test can run the command without a connection. */
 export function withAlerts(use: Use): Run & { readonly use: Use } {
-  const run: Run = (call, shell) => withFeature("alerts", call, shell, ({ api }) => use(api, call, shell), alertsLevel);
+  const run: Run = (call, shell) => withFeature("alerts", call, shell, ({ api }) => use(api, call, shell), alertsFeatureLevel);
   return Object.assign(run, { use });
 }

@@ -14,12 +14,12 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { spanOf } from "../../base/terminal/span.ts";
+import { parseSpanFlag } from "../../base/terminal/span.ts";
 
 const endMs = 5_000;
 
 export const run: Run = async (call, shell) => {
-  const [body, port] = [requestOf(call), call.integer("port")];
+  const [body, port] = [parseLinkRequest(call), call.integer("port")];
   if (port !== undefined && (port < 1 || port > 65_535))
     throw usage(`--port ${port} is not from 1 to 65535`, "for example --port 8400");
   const mustForward = call.switched("forward") || port !== undefined;
@@ -66,12 +66,12 @@ function explainQuorum(error: unknown): never {
   throw new Failure(error.code, "a new link needs a quorum, and the cluster has none now", hint, error.reason);
 }
 
-function requestOf(call: Invocation): LinkRequest {
+function parseLinkRequest(call: Invocation): LinkRequest {
   const [role, ttl] = [personRoles.find((one) => one === call.text("role")), call.text("ttl")];
   return {
     direct: call.switched("direct"),
     ...(role !== undefined && { role }),
-    ...(ttl !== undefined && { ttlMs: spanOf("ttl", ttl, ttlMsMax) }),
+    ...(ttl !== undefined && { ttlMs: parseSpanFlag("ttl", ttl, ttlMsMax) }),
   };
 }
 

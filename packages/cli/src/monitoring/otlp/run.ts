@@ -26,7 +26,7 @@ const command =
     );
 
 export const set = command(async (api, call) => {
-  const body = collectorOf(call);
+  const body = parseCollector(call);
   const { index } = await clientOf(api).otlp.set(once({ body }));
   const checkedBy = await checkOn(api, "the collector is saved, but ");
   return [{ index, checkedBy }, `${describe(body)}; checked by ${checkedBy}`];
@@ -56,7 +56,7 @@ async function checkOn(api: Api, lead: string): Promise<string> {
 }
 
 /** No message repeats the URL or a header: either may hold a password. */
-function collectorOf(call: Invocation): Collector {
+function parseCollector(call: Invocation): Collector {
   const url = URL.parse(call.arg("url"));
   if (url === null || !/^https?:$/.test(url.protocol) || url.username + url.password + url.search !== "")
     throw usage("the URL must begin with http:// or https://, and hold no user, password or query", help);
@@ -67,12 +67,12 @@ function collectorOf(call: Invocation): Collector {
   return {
     url: checked(call, "the URL", fields.url, url.origin + (url.pathname === "/" ? "/v1/metrics" : url.pathname)),
     everyMs: checked(call, "--every, in milliseconds", fields.everyMs, call.duration("every") ?? 60_000),
-    headers: checked(call, "--header", fields.headers, call.texts("header").map(headerOf)),
+    headers: checked(call, "--header", fields.headers, call.texts("header").map(parseHeader)),
     ...(ca !== undefined && { ca }),
   };
 }
 
-function headerOf(text: string): Collector["headers"][number] {
+function parseHeader(text: string): Collector["headers"][number] {
   const [, name, value] = /^([\w-]+)[=:]\s*(\$\{secrets:.*\})$/.exec(text) ?? [];
   if (name !== undefined && value !== undefined) return { name: name.toLowerCase(), value };
   throw usage(

@@ -36,7 +36,7 @@ export async function uploadArtifact(connection: Connection, shell: Shell, path:
 }
 
 /** `use` gets the file itself, or the packed folder. */
-export async function withFileOf<T>(path: string, use: (file: string) => Promise<T>): Promise<T> {
+export async function withUploadFile<T>(path: string, use: (file: string) => Promise<T>): Promise<T> {
   const isFolder = (await stat(path).catch(() => undefined))?.isDirectory() === true;
   return isFolder ? (await import("./pack.ts")).withPackedFolder(path, use) : use(path);
 }
@@ -53,7 +53,7 @@ export function checkReference(reference: string): string {
 }
 
 export async function uploadFile(connection: Connection, shell: Shell, path: string, { name, version, temporary }: Naming) {
-  const [file, bytes] = [basename(path), await sizeOf(path)];
+  const [file, bytes] = [basename(path), await measureUpload(path)];
   const progress = follow(shell);
   const step = shell.errIsTerminal ? 1 : 25;
   const say = (doing: string, done: number): void => {
@@ -87,7 +87,7 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
   }
 }
 
-async function sizeOf(path: string): Promise<number> {
+async function measureUpload(path: string): Promise<number> {
   const refusal = (why: string, hint: string) => usage(`cannot upload ${printable(path)}: ${why}`, hint);
   const found = await stat(path).catch((error: unknown) => {
     throw refusal(faultText(error), "check the path");

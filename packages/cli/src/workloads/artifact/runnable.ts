@@ -50,7 +50,7 @@ export async function expectRunnable(template: Template, file: string, processor
     const program = await programInArchive(template, file, path);
     if (program !== undefined) await expectProgram(program, processors);
   } else if (template.command.length === 0 ? !/\.jar$/i.test(name) : path === name) {
-    const head = await headOf(createReadStream(file, { end: headBytes - 1 }));
+    const head = await readHead(createReadStream(file, { end: headBytes - 1 }));
     if (!archiveMagic.test(Buffer.from(head, "latin1").toString("hex"))) return expectProgram({ name, head }, processors);
     if (isArchive(name)) throw needsCommand(name);
     throw refusal(
@@ -88,7 +88,7 @@ async function programInArchive(template: Template, file: string, program: strin
     if (`${entry.path}/`.startsWith(`${path}/`) || entry.path.startsWith(`${path}.`)) seen.isThere = true;
     if (entry.type !== "file" && entry.type !== "folder" && leadsToIt(entry.path)) seen.isLinked = true;
     if (entry.type === "file" && entry.path === path)
-      Object.assign(seen, { mode: entry.mode, head: await headOf(await entry.content()) });
+      Object.assign(seen, { mode: entry.mode, head: await readHead(await entry.content()) });
   }).catch((error: unknown) => {
     if (!(error instanceof UnfitArchive)) throw error;
     throw refusal(
@@ -139,7 +139,7 @@ async function expectProgram({ name, head }: Program, processors: Processors): P
 }
 
 /** It reads to the end, because a tar stream that is left would be destroyed. */
-async function headOf(chunks: AsyncIterable<Buffer>): Promise<string> {
+async function readHead(chunks: AsyncIterable<Buffer>): Promise<string> {
   let head = "";
   for await (const chunk of chunks) head += chunk.toString("latin1", 0, headBytes - head.length);
   return head;

@@ -18,7 +18,7 @@ export const run: Run = (call, shell) =>
     const { copies } = await clientOf(api).artifacts.copies(artifact.digest);
     const remote = copies.find((copy) => copy.remote !== undefined)?.remote ?? null;
     const rows = remote === null ? copies : [...copies, { ...remote, node: "backup remote", received: 0 }];
-    const facts = Object.entries(factsOf(artifact)).flatMap(([key, value]) =>
+    const facts = Object.entries(describeArtifact(artifact)).flatMap(([key, value]) =>
       value === "" ? [] : [`${key.padEnd(9)}${printable(value)}\n`],
     );
     printResult(
@@ -31,7 +31,7 @@ export const run: Run = (call, shell) =>
   });
 
 /** An empty value has no line. */
-const factsOf = (artifact: ArtifactShown): Record<string, string> => ({
+const describeArtifact = (artifact: ArtifactShown): Record<string, string> => ({
   artifact: tagText(artifact),
   also: artifact.tags
     .map(tagText)

@@ -5,7 +5,7 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { uploadFile, withFileOf } from "./artifacts.ts";
+import { uploadFile, withUploadFile } from "./artifacts.ts";
 
 /** `aether artifact upload FILE`. */
 export const run: Run = async (call, shell) => {
@@ -15,7 +15,7 @@ export const run: Run = async (call, shell) => {
     throw usage(`--${flag} ${JSON.stringify(word)} is not possible`, `use ${tagWord.expected}`);
   });
   const done = await withAgents(call, shell, (connection) =>
-    withFileOf(call.arg("file"), (file) => uploadFile(connection, shell, file, { name, version, temporary: false })),
+    withUploadFile(call.arg("file"), (file) => uploadFile(connection, shell, file, { name, version, temporary: false })),
   );
   for (const { node, why } of done.copies)
     if (why !== undefined) shell.err(`note: ${node} gets its copy later: ${printable(why)}\n`);

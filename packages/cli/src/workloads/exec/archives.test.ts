@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { orderOf } from "@aether/core/internal/workloads/exec/order";
+import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
 import type { AccessRequest } from "@aether/core/internal/workloads/exec/routes";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { pack } from "./pack.ts";
@@ -21,7 +21,7 @@ const tally = () => ({ files: 0, bytes: 0, skipped: [] });
 const packed = (name: string) => buffer(pack(join(cwd, name), tally()));
 const unpacked = (archive: Buffer) => unpack(Readable.from([archive]), join(cwd, "got"), tally());
 const script = (request: AccessRequest, input?: Buffer) =>
-  spawnSync("sh", orderOf(request, "1").command.slice(1), { cwd, input });
+  spawnSync("sh", toStreamOrder(request, "1").command.slice(1), { cwd, input });
 const upload = (archive: Buffer, path: string, name: string) => script({ t: "upload", placement: "", path, name }, archive);
 const download = (path: string) => script({ t: "download", placement: "", path });
 

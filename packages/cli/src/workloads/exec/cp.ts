@@ -82,8 +82,8 @@ async function download({ context, instance, path, stale }: Remote, target: stri
   const to = isFolder(target) || target.endsWith("/") ? `${target.replace(/\/$/, "")}/${nameOf(path)}` : target;
   if (!isFolder(dirname(to)))
     throw new Failure(exit.notFound, `there is no folder ${dirname(to)} on this computer`, "make it first");
-  const draft = mkdtempSync(`${dirname(to)}/.aether-cp-`);
-  process.once("exit", () => rmSync(draft, { recursive: true, force: true, maxRetries: 3 }));
+  const temporary = mkdtempSync(`${dirname(to)}/.aether-cp-`);
+  process.once("exit", () => rmSync(temporary, { recursive: true, force: true, maxRetries: 3 }));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(exit.interrupted));
   const stream = await openStream(context, instance, { t: "download", ...placeOf(instance), path, stale });
   const success = succeeded(stream, instance);
@@ -92,8 +92,8 @@ async function download({ context, instance, path, stale }: Remote, target: stri
     yield* stream.stdout;
     await success;
   }
-  await Promise.all([stream.end.transmit(channels.stdin, []), unpack(archive(), join(draft, "item"), tally), success]);
-  moveInto(Buffer.from(join(draft, "item")), Buffer.from(to));
+  await Promise.all([stream.end.transmit(channels.stdin, []), unpack(archive(), join(temporary, "item"), tally), success]);
+  moveInto(Buffer.from(join(temporary, "item")), Buffer.from(to));
 }
 
 async function succeeded({ stderr, exited }: Stream, { name, workload, atRest }: Remote["instance"]): Promise<void> {

@@ -4,7 +4,7 @@ import { slotOf } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
-import { requireLevel } from "../../base/context/require-level.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -12,7 +12,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 /** "web.1" is short for "web --instance 1". */
-export function targetOf(call: Invocation, word = call.arg("workload")): { name: string; given: string | undefined } {
+export function parseTarget(call: Invocation, word = call.arg("workload")): { name: string; given: string | undefined } {
   const [dot, given] = [word.indexOf("."), call.text("instance")];
   if (dot < 1) return { name: word, given };
   if (given !== undefined) throw usage(`${word} names an instance already`, "leave out --instance");
@@ -38,7 +38,7 @@ export async function readTarget(api: Api, name: string, shell: Shell): Promise<
 }
 
 /** Those that `--instance` names, by instance, and then the newest first. */
-export function placementsOf(
+export function selectPlacements(
   { name: workload, spec, instances, earlier }: WorkloadShown,
   given: string | undefined,
 ): InstanceShown[] {
@@ -62,11 +62,11 @@ export async function findRunning(
   shell: Shell,
   word: string,
 ): Promise<{ context: Context; instance: InstanceShown; stale: boolean }> {
-  const { name, given } = targetOf(call, word);
+  const { name, given } = parseTarget(call, word);
   const connection = await connect(call, shell);
   const api = withStaleReads(connection.api, shell);
   const workload = await readTarget(api, name, shell).finally(() => connection.close());
-  return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
+  return { context: connection.context, instance: findRunningInstance(workload, given, shell), stale: api.isStale() };
 }
 
 export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
@@ -77,7 +77,7 @@ export async function findCopied(
   shell: Shell,
   word: string,
 ): Promise<{ context: Context; instance: Copied; stale: boolean }> {
-  const { name, given } = targetOf(call, word);
+  const { name, given } = parseTarget(call, word);
   const connection = await connect(call, shell);
   const api = withStaleReads(connection.api, shell);
   try {
@@ -92,9 +92,9 @@ export async function findCopied(
       ? undefined
       : workload.volumes.find(({ id, deleting }) => !deleting && slotOf(id) === (asked ?? slotOf(id)));
     if (volume === undefined)
-      return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
+      return { context: connection.context, instance: findRunningInstance(workload, given, shell), stale: api.isStale() };
     const instance = `${workload.name}.${slotOf(volume.id)}`;
-    await requireLevel(api, 6, `${instance} is not running, and a copy at rest`);
+    await requireFeatureLevel(api, 6, `${instance} is not running, and a copy at rest`);
     return {
       context: connection.context,
       instance: { workload: workload.name, name: instance, node: volume.node, placement: instance, atRest: true },
@@ -105,8 +105,8 @@ export async function findCopied(
   }
 }
 
-function runningOf(workload: WorkloadShown, given: string | undefined, shell: Shell): InstanceShown {
-  const named = placementsOf(workload, given);
+function findRunningInstance(workload: WorkloadShown, given: string | undefined, shell: Shell): InstanceShown {
+  const named = selectPlacements(workload, given);
   const [instance, other] = named.filter(({ state }) => state === "running");
   if (instance === undefined) {
     const found = named[0] ?? workload;

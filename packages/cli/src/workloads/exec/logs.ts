@@ -7,7 +7,7 @@ import { readWorkload } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { placementsOf, readTarget, targetOf } from "./instances.ts";
+import { selectPlacements, readTarget, parseTarget } from "./instances.ts";
 import { PlacementLog, type LogOutput } from "./placement-log.ts";
 
 const watchMs = 1_000;
@@ -20,7 +20,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
     const api = withStaleReads(connection.api, shell);
-    const workload = await readTarget(api, targetOf(call).name, shell);
+    const workload = await readTarget(api, parseTarget(call).name, shell);
     const chosen = choose(workload, call);
     const output: LogOutput = {
       shell,
@@ -40,8 +40,8 @@ export const run: Run = async (call, shell) => {
 
 /** Of each instance the newest placement and any that still runs, or the one before. Instances that were scaled away count only when named. */
 function choose(workload: WorkloadShown, call: Invocation): InstanceShown[] {
-  const { given } = targetOf(call);
-  const ran = placementsOf(workload, given).filter(({ state }) => state !== "refused");
+  const { given } = parseTarget(call);
+  const ran = selectPlacements(workload, given).filter(({ state }) => state !== "refused");
   const current = new Set(workload.instances.map(({ name }) => name));
   return [...Map.groupBy(ran, ({ name }) => name)].flatMap(([name, stays]) => {
     if (given === undefined && current.size > 0 && !current.has(name)) return [];
@@ -74,7 +74,7 @@ async function follow(
 ): Promise<number> {
   if (logs.length > followedMax)
     throw usage(`${first.name} has more than ${followedMax} instances to follow`, "choose one with --instance");
-  const { given } = targetOf(call);
+  const { given } = parseTarget(call);
   const followed = new Map<PlacementLog, Promise<unknown>>();
   const errors: unknown[] = [];
   const begin = (log: PlacementLog) =>
@@ -86,10 +86,10 @@ async function follow(
       ),
     );
   for (const log of logs) begin(log);
-  let known = new Set(placementsOf(first, given).map(({ placement }) => placement));
+  let known = new Set(selectPlacements(first, given).map(({ placement }) => placement));
   if (logs.length === 0) output.shell.err(`${first.name} has not run yet\n`);
   for (let workload = first; errors.length === 0;) {
-    const all = placementsOf(workload, given);
+    const all = selectPlacements(workload, given);
     output.prefixed ||= given === undefined && workload.desired > 1;
     for (const instance of all) if (!known.has(instance.placement)) begin(new PlacementLog(context, instance, undefined, output));
     known = new Set(all.map(({ placement }) => placement));

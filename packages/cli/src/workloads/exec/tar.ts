@@ -86,10 +86,10 @@ export async function* readTar(
   while ((await chunks.next()).done !== true);
 }
 
-const textOf = (bytes: Buffer): string => bytes.toString("latin1").split("\0", 1)[0] ?? "";
+const decodeField = (bytes: Buffer): string => bytes.toString("latin1").split("\0", 1)[0] ?? "";
 
 function parseHeader(header: Buffer): TarEntry {
-  const text = (at: number, width: number): string => textOf(header.subarray(at, at + width));
+  const text = (at: number, width: number): string => decodeField(header.subarray(at, at + width));
   const number = (at: number, width: number): number =>
     header[at] === 0x80 ? header.readUIntBE(at + width - 6, 6) : Number.parseInt(text(at, width), 8) || 0;
   if (number(148, 8) !== checksum(header)) throw new BadArchive("a header's checksum is wrong");
@@ -107,8 +107,8 @@ function parseHeader(header: Buffer): TarEntry {
 
 /** A pax record is "LENGTH KEY=VALUE\n". */
 function parseExtension(type: string, body: Buffer): Partial<TarEntry> {
-  if (type === "L") return { name: textOf(body) };
-  if (type === "K") return { link: textOf(body) };
+  if (type === "L") return { name: decodeField(body) };
+  if (type === "K") return { link: decodeField(body) };
   const found: { name?: string; link?: string; size?: number } = {};
   for (let records = body.toString("latin1"); records !== "";) {
     const length = Number.parseInt(records, 10);

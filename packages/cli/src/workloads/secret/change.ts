@@ -6,16 +6,16 @@ import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { textOf } from "../../base/terminal/text-file.ts";
+import { decodeOrFail } from "../../base/terminal/text-file.ts";
 import { withSecrets } from "./connection.ts";
-import { pathOf } from "./show.ts";
+import { parseSecretPath } from "./show.ts";
 import { readValue } from "./value.ts";
 
 const namedMax = 10;
 const resealMs = 300_000;
 
 export const set: Run = async (call, shell) => {
-  const [name, value] = [pathOf(call), await readValue(call, shell)];
+  const [name, value] = [parseSecretPath(call), await readValue(call, shell)];
   return withSecrets(call, shell, async (api) => {
     const body = { base64: value.toString("base64") };
     const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));
@@ -30,7 +30,7 @@ export const set: Run = async (call, shell) => {
 
 export const remove: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const name = pathOf(call);
+    const name = parseSecretPath(call);
     const { index } = await clientOf(api).secrets.remove(name, {
       query: { force: `${call.switched("force")}` },
       idempotencyKey: randomUUID(),
@@ -40,7 +40,7 @@ export const remove: Run = (call, shell) =>
   });
 
 export const reseal: Run = async (call, shell) => {
-  const clusterSecret = textOf(await readValue(call, shell), "-", { what: "the cluster secret in" }).replace(/\r?\n$/, "");
+  const clusterSecret = decodeOrFail(await readValue(call, shell), "-", { what: "the cluster secret in" }).replace(/\r?\n$/, "");
   return withSecrets(call, shell, async (api) => {
     const body = { clusterSecret, clusterName: call.text("cluster-name") };
     const answer = await clientOf(api).secrets.reseal({ body, timeoutMs: resealMs });

@@ -28,7 +28,7 @@ const historyColumns: readonly Column<SecretShown["history"][number]>[] = [
 ];
 
 /** The message does not repeat it: it may be a value in the wrong place. */
-export const pathOf = (call: Invocation): string => checked(call, "the name", SecretPath, call.arg("name"));
+export const parseSecretPath = (call: Invocation): string => checked(call, "the name", SecretPath, call.arg("name"));
 
 export const list: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
@@ -42,7 +42,7 @@ export const list: Run = (call, shell) =>
 
 export const history: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const secret = await clientOf(api).secrets.get(pathOf(call));
+    const secret = await clientOf(api).secrets.get(parseSecretPath(call));
     printResult(call, shell, secret, renderTable(historyColumns, secret.history, false, shell.columns).trimEnd());
     return exit.done;
   });

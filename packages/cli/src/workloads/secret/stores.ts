@@ -11,7 +11,7 @@ import { parseDuration } from "../../base/terminal/parse.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { checked, nameOf, withFlags, type FieldFlags } from "../tenancy/change.ts";
+import { checked, parseName, withFlags, type FieldFlags } from "../tenancy/change.ts";
 import { withSecrets } from "./connection.ts";
 import { refuseMovedCredential } from "./moved-credential.ts";
 
@@ -51,10 +51,10 @@ const readStores = (api: Api) => clientOf(api).secretStores.list();
 
 export const set: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const name = nameOf(call, Name);
+    const name = parseName(call, Name);
     const { stores } = await readStores(api);
     const before = stores.find((store) => store.name === name);
-    const body = storeOf(call, before);
+    const body = parseStore(call, before);
     const { url, secretId } = body.vault ?? {};
     // Also another store's: all have the same default.
     const holders = stores.flatMap(({ vault }) => (vault !== undefined && vault.secretId === secretId ? vault.url : []));
@@ -73,7 +73,7 @@ export const set: Run = (call, shell) =>
 
 export const check: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const [name, reference] = [nameOf(call, Name), call.args["secret"]];
+    const [name, reference] = [parseName(call, Name), call.args["secret"]];
     const checkedBy = await checkStore(api, name, reference, "");
     const words = reference === undefined ? `can use store ${name}` : `can read ${reference}`;
     printResult(call, shell, { name, checkedBy }, `member ${checkedBy} ${words}`);
@@ -90,7 +90,7 @@ export const list: Run = (call, shell) =>
 
 export const remove: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const name = nameOf(call, Name);
+    const name = parseName(call, Name);
     const { index } = await clientOf(api).secretStores.remove(name, {
       query: { force: `${call.switched("force")}` },
       idempotencyKey: randomUUID(),
@@ -99,7 +99,7 @@ export const remove: Run = (call, shell) =>
     return exit.done;
   });
 
-function storeOf(call: Invocation, before: SecretStore | undefined): SecretStore {
+function parseStore(call: Invocation, before: SecretStore | undefined): SecretStore {
   const typed = call.text("prefix");
   const prefix =
     typed === undefined ? before?.prefix : checked(call, "--prefix", SecretStore.fields.prefix, `${withoutSlashes(typed)}/`);

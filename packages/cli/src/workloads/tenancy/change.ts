@@ -1,7 +1,7 @@
 /** Changes single fields of a thing that the API replaces whole. */
 import { randomUUID } from "node:crypto";
 import * as Schema from "effect/Schema";
-import { faultsOf } from "@aether/core/internal/kernel/define";
+import { formatIssues } from "@aether/core/internal/kernel/define";
 import type { CallOptions } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
@@ -12,11 +12,11 @@ export function checked<A>(call: Invocation, what: string, schema: Schema.Codec<
   if (result._tag === "Success") return result.success;
   const why = Number.isNaN(value)
     ? `that is not ${/^--(?:memory|disk) /.test(what) ? "a size with its unit, such as 16GiB" : "an amount"}`
-    : faultsOf(result.failure.issue)[0]?.replace(/^(?:the whole|field "\d+"): /, "");
+    : formatIssues(result.failure.issue)[0]?.replace(/^(?:the whole|field "\d+"): /, "");
   throw usage(`${what}: ${why}`, `see: ${["aether", ...call.command.path, "--help"].join(" ")}`);
 }
 
-export const nameOf = (call: Invocation, schema: Schema.Codec<string>): string =>
+export const parseName = (call: Invocation, schema: Schema.Codec<string>): string =>
   checked(call, `the name ${JSON.stringify(call.arg("name"))}`, schema, call.arg("name"));
 
 /** For each field, its flag and how to read that. Undefined removes the field. */

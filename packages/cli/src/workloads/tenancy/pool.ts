@@ -15,7 +15,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
 import { factLines } from "../workload/spec-text.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
-import { conditional, nameOf, orNew, parseList, parseNumber, withFlags, type FieldFlags } from "./change.ts";
+import { conditional, parseName, orNew, parseList, parseNumber, withFlags, type FieldFlags } from "./change.ts";
 import { usageColumns } from "./usage.ts";
 
 const parsePercent = (text: string): number => parseNumber(text.replace(/ ?%$/, ""));
@@ -37,7 +37,7 @@ const ruleFlags: FieldFlags<Pool> = {
 
 export const set: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const name = nameOf(call, GroupName);
+    const name = parseName(call, GroupName);
     const before = await readPool(api, name).catch(orNew);
     const rules = withFlags(call, before?.rules ?? defaultPool, Pool.fields, ruleFlags);
     const impact = await confirmImpact(api, rules.selector, call, shell);
@@ -55,7 +55,7 @@ export const set: Run = (call, shell) =>
 
 export const remove: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const name = nameOf(call, GroupName);
+    const name = parseName(call, GroupName);
     const before = await readPool(api, name);
     const impact = await confirmImpact(api, {}, call, shell);
     const { index } = await clientOf(api).pools.remove(name, conditional(call, before));
@@ -91,7 +91,7 @@ const cutOffTexts = { auto: "", stop: "stop when they are cut off", run: "run on
 
 export const show: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const pool = await readPool(api, nameOf(call, GroupName));
+    const pool = await readPool(api, parseName(call, GroupName));
     const { name, version, rules, members, reserved } = pool;
     const facts = factLines({
       pool: `${name} (${version === 0 ? "default rules" : `version ${version}`})`,

@@ -7,7 +7,7 @@ import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/pa
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { requireLevel } from "../../base/context/require-level.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -15,7 +15,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { factLines } from "../workload/spec-text.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
-import { conditional, nameOf, orNew, parseList, parseNumber, withFlags, type FieldFlags } from "./change.ts";
+import { conditional, parseName, orNew, parseList, parseNumber, withFlags, type FieldFlags } from "./change.ts";
 import { dimensions, usageColumns } from "./usage.ts";
 
 const orNone = (parse: (text: string) => number) => (text: string) => (text === "none" ? undefined : parse(text));
@@ -50,7 +50,7 @@ const vlanFlag: FieldFlags<Pick<Tenant, "vlan">> = { vlan: ["vlan", (text) => or
 
 export const set: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const name = nameOf(call, Name);
+    const name = parseName(call, Name);
     const before = await readTenant(api, name).catch(orNew);
     const body: Tenant = {
       quota: withFlags(call, before?.quota ?? {}, Tenant.fields.quota.fields, quotaFlags),
@@ -58,17 +58,17 @@ export const set: Run = (call, shell) =>
       policy: withFlags(call, before?.policy ?? defaultPolicy, Policy.fields, policyFlags),
     };
     const grants = (["hosts", "ports", "stay"] as const).filter((key) => body.policy?.[key] !== undefined);
-    await requireLevel(api, 6, ...grants.map((key) => `--${key}`));
+    await requireFeatureLevel(api, 6, ...grants.map((key) => `--${key}`));
     const { changed } = await clientOf(api).tenants.set(name, { ...conditional(call, before), body });
     const tenant = await readTenant(api, name);
     printResult(call, shell, { ...tenant, changed }, tenantText(tenant));
-    for (const note of notesOf(before, tenant)) shell.err(`note: ${note}\n`);
+    for (const note of formatNotes(before, tenant)) shell.err(`note: ${note}\n`);
     return exit.done;
   });
 
 export const remove: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const tenant = await readTenant(api, nameOf(call, Name));
+    const tenant = await readTenant(api, parseName(call, Name));
     const { name, people, workloads } = tenant;
     // With workloads the cluster refuses, so there is nothing to confirm.
     if (workloads === 0)
@@ -113,7 +113,7 @@ export const list: Run = (call, shell) =>
 
 export const show: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const tenant = await readTenant(api, nameOf(call, Name));
+    const tenant = await readTenant(api, parseName(call, Name));
     printResult(call, shell, tenant, tenantText(tenant));
     return exit.done;
   });
@@ -142,7 +142,7 @@ function tenantText({ name, version, used, quota, vlan, policy, workloads, peopl
   }).trimEnd();
 }
 
-const notesOf = (before: TenantShown | null, { used, quota, vlan, policy }: TenantShown): readonly string[] =>
+const formatNotes = (before: TenantShown | null, { used, quota, vlan, policy }: TenantShown): readonly string[] =>
   [
     ...dimensions.map(({ name, key }) =>
       used[key] > (quota[key] ?? Infinity) ? `it is over its quota of ${name}: nothing stops, but no instance is placed` : [],

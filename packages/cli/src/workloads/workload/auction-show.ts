@@ -10,12 +10,12 @@ import { withWorkloads } from "./with-workloads.ts";
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const asked = call.arg("auction");
-    const auction = await readAuction(api, /^[1-9]\d{0,14}-\d+$/.test(asked) ? asked : await newestOf(api, asked));
+    const auction = await readAuction(api, /^[1-9]\d{0,14}-\d+$/.test(asked) ? asked : await findNewestPlacement(api, asked));
     printResult(call, shell, auction, renderAuction(auction, shell));
     return exit.done;
   });
 
-async function newestOf(api: Api, asked: string): Promise<string> {
+async function findNewestPlacement(api: Api, asked: string): Promise<string> {
   const { name, instances, earlier, waiting } = await readWorkload(api, asked.replace(/\..*/, ""));
   const won = [...instances, ...earlier]
     .filter((one) => [name, one.name, one.placement].includes(asked))

@@ -10,7 +10,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { factLines, resourcesText } from "./spec-text.ts";
 
 type Decided = Exclude<AuctionEvent, { type: "AuctionClosed" }>;
-export type Auction = ReturnType<typeof auctionOf>;
+export type Auction = ReturnType<typeof describeAuction>;
 type NamedBid = ReturnType<typeof bidOf>;
 
 const barCells = 25;
@@ -29,7 +29,7 @@ export const isDecided = (event: { readonly type: string }): event is Decided =>
 /** "web.0" of "web.0.5f3a9c1e". */
 export const instanceOf = (placement: string): string => placement.slice(0, placement.lastIndexOf("."));
 
-export function auctionOf({ index, at }: Pick<EntryAnswer, "index" | "at">, event: Decided) {
+export function describeAuction({ index, at }: Pick<EntryAnswer, "index" | "at">, event: Decided) {
   const { id: workload, n, formula, revision, resources, asked, others } = event;
   const [placement, bids] = event.type === "AuctionWon" ? [event.placement, event.bids.map(bidOf)] : [null, []];
   return {
@@ -49,7 +49,7 @@ export function auctionOf({ index, at }: Pick<EntryAnswer, "index" | "at">, even
 
 export async function readAuction(api: Api, id: string): Promise<Auction> {
   const entry = await clientOf(api).log.auction(id);
-  return auctionOf(entry, entry.events[0] as Decided);
+  return describeAuction(entry, entry.events[0] as Decided);
 }
 
 const talliesText = (others: readonly Tally[]): string => printable(others.map((tally) => tallyText(tally)).join("; "));

@@ -5,7 +5,7 @@ import type { ConfigError } from "@aether/core/internal/config/cluster-file";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
-import type { Surroundings } from "@aether/core/internal/workloads/file/reader";
+import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { counted } from "../../base/terminal/counted.ts";
@@ -19,7 +19,7 @@ import { homePath, readTextFile } from "../../base/terminal/text-file.ts";
 export async function readWorkloadFile(
   path: string,
   name: string | undefined,
-  env: Surroundings["env"],
+  env: FileEnvironment["env"],
 ): Promise<ParsedWorkload> {
   if (name !== undefined && !isName(name)) throw usage(`--name must be ${nameValue.rule}`, "for example --name web-2");
   if (/\.jar$/i.test(path))
@@ -33,14 +33,14 @@ export async function readWorkloadFile(
     decode: decodeToml,
   });
   refuseOtherKind(path, text, "workload file");
-  const parsed = parseWorkloadFile(text, surroundingsOf(path, env), name ?? basename(path, extname(path)));
+  const parsed = parseWorkloadFile(text, fileEnvironment(path, env), name ?? basename(path, extname(path)));
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/workload-toml.md");
   return { ...withAbsolutePaths(path, parsed.ok), name: name ?? parsed.ok.name };
 }
 
 export const beside = (path: string, written: string): string => resolve(dirname(path), homePath(written));
 
-export const surroundingsOf = (path: string, env: Surroundings["env"]): Surroundings => ({
+export const fileEnvironment = (path: string, env: FileEnvironment["env"]): FileEnvironment => ({
   env,
   isFile: (written) => isFile(beside(path, written)),
   isFolder: (written) => isFolder(beside(path, written)),
@@ -66,7 +66,7 @@ const isFile = (path: string): boolean => existsSync(path) && statSync(path).isF
 
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 
-function readText(path: string): ReturnType<Surroundings["readText"]> {
+function readText(path: string): ReturnType<FileEnvironment["readText"]> {
   if (!isFile(path)) return { cause: isFolder(path) ? "it is a folder" : "there is no such file" };
   try {
     if (statSync(path).size > specBytesMax) return { cause: "it is too large for a spec" };

@@ -15,7 +15,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { outcomeText, readAuction } from "./auction.ts";
 import { conclude, isListening } from "./conclusion.ts";
-import { isCurrent, outcomeOf } from "./outcome.ts";
+import { isCurrent, evaluateOutcome } from "./outcome.ts";
 
 const patienceMs = 600_000;
 const listenMs = 10_000;
@@ -40,7 +40,7 @@ export async function followStart(
   let [seen, since, mostReady] = ["", 0, 0];
   const last = await watch({ api, name, call, shell }, "ready", async (workload, tell) => {
     for (const line of await news(workload)) tell(line);
-    const outcome = outcomeOf(workload, start);
+    const outcome = evaluateOutcome(workload, start);
     const sign = `${outcome.is} ${workload.instances.reduce((sum, { restarts }) => sum + restarts, 0)}`;
     if (sign !== seen) [seen, since] = [sign, performance.now()];
     const heldMs = performance.now() - since;
@@ -62,7 +62,7 @@ export async function followStart(
     const why = outcome.is === "waiting" && workload.waiting !== null ? `; ${reasonsText(workload.waiting)}` : "";
     return { waiting: `${name}: ${ready} of ${workload.desired} ${isJob ? "done" : "ready"}${serving}${why}`, advanced };
   });
-  await conclude(connection, last, outcomeOf(last, start), call, shell);
+  await conclude(connection, last, evaluateOutcome(last, start), call, shell);
 }
 
 /** It does not wait for lost nodes. */
@@ -88,9 +88,9 @@ interface Watched {
   readonly call: Invocation;
   readonly shell: Shell;
 }
-type Judge<A> = (workload: WorkloadShown, tell: (line: string) => void) => Probed<A> | Promise<Probed<A>>;
+type Evaluate<A> = (workload: WorkloadShown, tell: (line: string) => void) => Probed<A> | Promise<Probed<A>>;
 
-export function watch<A>({ api, name, call, shell }: Watched, goal: string, judge: Judge<A>): Promise<A> {
+export function watch<A>({ api, name, call, shell }: Watched, goal: string, evaluate: Evaluate<A>): Promise<A> {
   const [progress, began] = [follow(shell), performance.now()];
   const waiting = {
     what: `${name} is ${goal}`,
@@ -102,7 +102,7 @@ export function watch<A>({ api, name, call, shell }: Watched, goal: string, judg
     // What takes long is asked for less often.
     await sleep(Math.min(1_000, (performance.now() - began) / 20));
     try {
-      return await judge(await readWorkload(api, name), progress.tell);
+      return await evaluate(await readWorkload(api, name), progress.tell);
     } catch (error) {
       if (isOutage(error)) return { waiting: error.message };
       throw error;

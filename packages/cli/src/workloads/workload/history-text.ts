@@ -9,7 +9,7 @@ import { fenceStepText } from "../../base/history/fence-text.ts";
 import { renderSteps, type Step } from "../../base/history/steps-table.ts";
 import { statusText } from "../../base/placement/text.ts";
 import { momentText } from "../../base/terminal/moment.ts";
-import { auctionOf, instanceOf, isDecided, outcomeText } from "./auction.ts";
+import { describeAuction, instanceOf, isDecided, outcomeText } from "./auction.ts";
 import { changedFields } from "./spec-text.ts";
 
 type Event =
@@ -37,7 +37,7 @@ export function renderHistory(entries: readonly EntryAnswer[], room: number): st
   for (const entry of entries) {
     for (const event of entry.events as readonly Event[]) {
       const step = fenceStepText(event, entry);
-      const text = step === undefined ? textOf(event, entry, spec) : `fence of ${event.id}: ${step}`;
+      const text = step === undefined ? formatEvent(event, entry, spec) : `fence of ${event.id}: ${step}`;
       if (text !== undefined && (text !== rows.at(-1)?.text || event.type !== "PlacementReported")) rows.push({ entry, text });
       if (event.type === "WorkloadDeclared") ({ spec } = event);
       if (event.type === "WorkloadPurged" || event.type === "RestoreApplied") spec = undefined;
@@ -46,9 +46,9 @@ export function renderHistory(entries: readonly EntryAnswer[], room: number): st
   return renderSteps(rows, room);
 }
 
-function textOf(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
+function formatEvent(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
   const [actor, instance] = [entry.actor.replace(/^(?:operator|agent):/, ""), instanceOf(event.id)];
-  if (isDecided(event)) return outcomeText(auctionOf(entry, event));
+  if (isDecided(event)) return outcomeText(describeAuction(entry, event));
   if (event.type === "WorkloadDeclared")
     return before ? `updated by ${actor}: ${changedFields(before, event.spec).join(", ")}` : `declared by ${actor}`;
   if (event.type === "WorkloadRunDue") return `the run of ${momentText(event.dueAt)} is due`;

@@ -61,7 +61,7 @@ const table = (list: List, call: Invocation, shell: Shell): string =>
 async function watch(read: () => Promise<List>, call: Invocation, shell: Shell): Promise<number> {
   for await (const { now, before = [] } of poll(shell, read)) {
     if (call.output === "json" || !shell.outIsTerminal) shell.out(changeLines(before, now, cellsOf, call.output === "json"));
-    else shell.out(clearScreen + screenOf(now, call, shell));
+    else shell.out(clearScreen + renderScreen(now, call, shell));
   }
   return exit.done;
 }
@@ -69,7 +69,7 @@ async function watch(read: () => Promise<List>, call: Invocation, shell: Shell):
 const needsAttention = (one: WorkloadSummary): number =>
   Number(["waiting", "degraded", "failed"].includes(lastRun(one) ?? one.state));
 
-function screenOf(list: List, call: Invocation, shell: Shell): string {
+function renderScreen(list: List, call: Invocation, shell: Shell): string {
   const room = rowsOnScreen(shell);
   if (list.length <= room) return `${table(list, call, shell)}${counted(list.length, "workload")}\n`;
   const shown = list.toSorted((a, b) => needsAttention(b) - needsAttention(a)).slice(0, room);

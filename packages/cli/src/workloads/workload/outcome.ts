@@ -30,7 +30,7 @@ export interface Start {
   readonly restartsBefore: ReadonlyMap<string, number>;
 }
 
-export function outcomeOf(workload: WorkloadShown, start: Start): Outcome {
+export function evaluateOutcome(workload: WorkloadShown, start: Start): Outcome {
   const { state, type, spec, waiting } = workload;
   if (state === "stopping" || state === "stopped" || state === "removed") return { is: "stopped", holdMs: 0 };
   // Without agents no due time is set.

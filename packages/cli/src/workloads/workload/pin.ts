@@ -1,15 +1,15 @@
 /** Turns the paths, names and tags of a workload file into digests. */
 import { basename } from "node:path";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
-import { kindOf, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
-import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
+import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
 import { readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { requireLevel } from "../../base/context/require-level.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -29,7 +29,9 @@ export async function pinnedSpec(
     return resolveArtifact(connection, text).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
       const other =
-        kindOf(file) === "container" ? `for Docker Hub's image, write docker.io/library/${text}` : "no file has that name either";
+        inferKind(file) === "container"
+          ? `for Docker Hub's image, write docker.io/library/${text}`
+          : "no file has that name either";
       throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
     });
   };
@@ -40,7 +42,7 @@ export async function pinnedSpec(
   const tenant = await ownTenant(connection.context);
   const spec = toSpec(file, pinned);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
-  await requireLevel(connection.api, 6, ...level6Keys(spec));
+  await requireFeatureLevel(connection.api, 6, ...level6Keys(spec));
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
 
@@ -57,7 +59,7 @@ export async function checkLocalArtifact({ file, sources }: ParsedWorkload): Pro
 }
 
 const withRunnable = <T>(file: ParsedWorkload["file"], path: string, processors: Processors, use: (path: string) => Promise<T>) =>
-  withFileOf(path, async (packed) => {
+  withUploadFile(path, async (packed) => {
     await expectRunnable(toSpec(file, { artifact: { digest: "", name: basename(packed) } }).template, packed, processors);
     return use(packed);
   });

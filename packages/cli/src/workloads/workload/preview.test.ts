@@ -1,14 +1,14 @@
 import { expect, it } from "vitest";
 import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import type { Api } from "../../base/context/api.ts";
-import { blueprintText, previewOf } from "../../delivery/deploy/preview.ts";
+import { blueprintText, buildPreview } from "../../delivery/deploy/preview.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { unknownNames } from "./unknown-names.ts";
 
 function preview(text: string) {
   const parsed = parseBlueprint(`name = "shop"\n${text}`, { env: {}, isFile: () => false, readText: () => "" });
   if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
-  return previewOf(parsed.ok);
+  return buildPreview(parsed.ok);
 }
 
 /** It refuses every other path. */

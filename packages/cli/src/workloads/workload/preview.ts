@@ -4,7 +4,7 @@ import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import { checksOf, type Check } from "@aether/core/internal/workloads/spec/checks";
+import { listChecks, type Check } from "@aether/core/internal/workloads/spec/checks";
 import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -43,7 +43,7 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
     ),
     mounts: template.mounts.map(({ source, path, readOnly }) => `${source} at ${path}${readOnly ? ", read-only" : ""}`),
     backup: backup?.schedule === undefined ? [] : [`${backup.schedule.cron} (${backup.schedule.timeZone})`],
-    ...Object.fromEntries(checksOf(template).map(([kind, check]) => [kind, [checkText(check)]])),
+    ...Object.fromEntries(listChecks(template).map(([kind, check]) => [kind, [checkText(check)]])),
   };
   const listed = Object.entries(lists).flatMap(([key, lines]) =>
     lines.map((line, at) => factLines({ [at === 0 ? key : ""]: line })),

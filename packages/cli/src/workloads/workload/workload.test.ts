@@ -6,9 +6,9 @@ import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Api } from "../../base/context/api.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 import { painter } from "../../base/terminal/shell.ts";
-import { auctionOf, renderAuction } from "./auction.ts";
+import { describeAuction, renderAuction } from "./auction.ts";
 import { readWorkloadFile } from "./file.ts";
-import { outcomeOf } from "./outcome.ts";
+import { evaluateOutcome } from "./outcome.ts";
 
 const instance = (more: Partial<InstanceShown> = {}) =>
   ({
@@ -57,13 +57,13 @@ describe("a followed start", () => {
     ["a refusal by the last node", { earlier: [instance({ state: "refused" })], waiting: waitingFor("avoided") }, "broken"],
     ["another operator's stop", { state: "stopping" }, "stopped"],
   ])("judges %s", (_what, shown, is) => {
-    expect(outcomeOf(workload(shown), start).is).toBe(is);
+    expect(evaluateOutcome(workload(shown), start).is).toBe(is);
   });
 
   it("of an unchanged file waits for the next auction, because a node may have been mended", () => {
     const shown = workload({ waiting: { ...waitingFor("secret"), auction: "9-0" } });
-    expect(outcomeOf(shown, start).holdMs).toBeLessThan(retryMs);
-    expect(outcomeOf(shown, { ...start, changed: false }).holdMs).toBeGreaterThan(retryMs);
+    expect(evaluateOutcome(shown, start).holdMs).toBeLessThan(retryMs);
+    expect(evaluateOutcome(shown, { ...start, changed: false }).holdMs).toBeGreaterThan(retryMs);
   });
 });
 
@@ -77,7 +77,7 @@ it.each<[Bid, string]>([
 ])("an auction against %j is won %s", (rival, words) => {
   const asked = { n: 0, formula: 1, revision: 1, resources: specOf().template.resources, asked: 9, placement: "web.0.a" };
   const won = AuctionWon.of("web", { ...asked, bids: [["n1", 800, 0, 30, 0, 5], rival], others: [{ reason: "late", nodes: 7 }] });
-  const text = renderAuction(auctionOf({ index: 9, at: 1 }, won), { paint: painter(false), columns: 80 });
+  const text = renderAuction(describeAuction({ index: 9, at: 1 }, won), { paint: painter(false), columns: 80 });
   expect(text).toMatch(new RegExp(`n1 +800 +█{20}░{5} [^]*\nn1 won ${words}.*\n  late: 7 nodes`));
 });
 

@@ -224,12 +224,12 @@ export class FakeMachines {
     const { group } = this.#options;
     const number = this.#count;
     const network = (machine.request["properties"] as Record<string, Record<string, readonly Configuration[]>>)["networkProfile"];
-    const [card] = network?.["networkInterfaceConfigurations"] ?? [];
-    const [ip] = card?.properties.ipConfigurations ?? [];
-    if (card === undefined || ip === undefined) throw new Refused(400, "InvalidParameter", "a machine needs a card");
+    const [nic] = network?.["networkInterfaceConfigurations"] ?? [];
+    const [ip] = nic?.properties.ipConfigurations ?? [];
+    if (nic === undefined || ip === undefined) throw new Refused(400, "InvalidParameter", "a machine needs a card");
     const at = `${group}/providers`;
     const [cardId, diskId] = [
-      `${at}/Microsoft.Network/networkInterfaces/${card.name}`,
+      `${at}/Microsoft.Network/networkInterfaces/${nic.name}`,
       `${at}/Microsoft.Compute/disks/${machine.name}_OsDisk_1`,
     ];
     const address = ip.properties.publicIPAddressConfiguration;
@@ -248,11 +248,11 @@ export class FakeMachines {
     };
     const cardJson = () => ({
       id: cardId,
-      name: card.name,
+      name: nic.name,
       location: "westeurope",
       properties: { provisioningState: "Succeeded", virtualMachine: { id: machine.id }, ipConfigurations: [ipConfiguration] },
     });
-    this.cards.set(card.name.toLowerCase(), part(cardId, cardJson));
+    this.cards.set(nic.name.toLowerCase(), part(cardId, cardJson));
     const diskName = `${machine.name}_OsDisk_1`;
     this.disks.set(
       diskName.toLowerCase(),
@@ -270,10 +270,10 @@ export class FakeMachines {
   }
 
   #expanded(part: Part): object {
-    const card = part.json() as {
+    const nic = part.json() as {
       readonly properties: { readonly ipConfigurations: readonly { readonly properties: ShownConfiguration }[] };
     };
-    const ipConfigurations = card.properties.ipConfigurations.map((configuration) => {
+    const ipConfigurations = nic.properties.ipConfigurations.map((configuration) => {
       const { publicIPAddress } = configuration.properties;
       const name = publicIPAddress?.id.split("/").at(-1)?.toLowerCase() ?? "";
       const whole = this.addresses.get(name)?.json();
@@ -281,7 +281,7 @@ export class FakeMachines {
         ? configuration
         : { ...configuration, properties: { ...configuration.properties, publicIPAddress: whole } };
     });
-    return { ...card, properties: { ...card.properties, ipConfigurations } };
+    return { ...nic, properties: { ...nic.properties, ipConfigurations } };
   }
 
   #delete(call: Call, name: string): Reply {
@@ -337,7 +337,7 @@ export class FakeMachines {
     const properties = request["properties"] as Record<string, object>;
     const { networkInterfaceConfigurations: _, ...network } = properties["networkProfile"] as Record<string, unknown>;
     const { customData: _secret, ...osProfile } = properties["osProfile"] as Record<string, unknown>;
-    const card = [...this.cards.values()].find((part) => part.machine === machine);
+    const nic = [...this.cards.values()].find((part) => part.machine === machine);
     const disk = [...this.disks.values()].find((part) => part.machine === machine);
     const failed = provisioning === "Failed" ? "/AllocationFailed" : "";
     const statuses = [
@@ -367,7 +367,7 @@ export class FakeMachines {
         },
         networkProfile: {
           ...network,
-          ...(card === undefined ? {} : { networkInterfaces: [{ id: card.id, properties: { primary: true } }] }),
+          ...(nic === undefined ? {} : { networkInterfaces: [{ id: nic.id, properties: { primary: true } }] }),
         },
         ...(isExpanded ? { instanceView: { statuses } } : {}),
       },

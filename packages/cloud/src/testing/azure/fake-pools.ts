@@ -53,7 +53,7 @@ export class FakePools {
     const { loadBalancerBackendAddresses: addresses = [], ...rest } = properties;
     if (JSON.stringify(rest) !== JSON.stringify(pool.rest))
       throw new Refused(400, "InvalidRequestFormat", "the write loses what the pool said");
-    if (pool.addresses.some(({ properties: { networkInterfaceIPConfiguration: card } }) => card !== undefined)) {
+    if (pool.addresses.some(({ properties: { networkInterfaceIPConfiguration: nic } }) => nic !== undefined)) {
       const code = "CannotMixIPBasedAddressesAndIPConfigurationsOnLoadBalancerBackendAddressPool";
       throw new Refused(
         400,

@@ -10,7 +10,7 @@ import { endpointsFrom } from "../../http/endpoints.ts";
 import { bearer } from "../../http/signer.ts";
 import { clusterLabels, labelKeys } from "../../contract/labels.ts";
 import type { CloudProvider, Instance, Peer } from "../../contract/provider.ts";
-import type { CloudSeams } from "../../provider-of.ts";
+import type { CloudSeams } from "../../create-provider.ts";
 import { makeTinyApi, type TinyApi } from "./api.ts";
 import { makeCompute } from "./compute.ts";
 import { classifyTiny } from "./errors.ts";

@@ -1,6 +1,6 @@
 /** Up to 0.2.0 it took `Births`. */
 import type { Births } from "../../node/enrolment/birth.ts";
-import type { Joins } from "@aether/node/internal/cluster/enrolment/joins";
+import type { Joins } from "@aether/node/internal/cluster/enrollment/joins";
 import * as current from "@aether/cli/internal/cluster/cloud/cloud-start";
 import type { Identity } from "@aether/cli/internal/cluster/provision/identity";
 import { withMaker } from "../adapters.ts";

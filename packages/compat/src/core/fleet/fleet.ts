@@ -1,1 +1,1 @@
-export { instanceCondition as fleet } from "@aether/core/internal/cluster/cloud-instance-condition/instance-condition";
+export { cloudInstanceCondition as fleet } from "@aether/core/internal/cluster/cloud-instance-condition/instance-condition";

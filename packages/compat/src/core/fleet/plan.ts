@@ -3,4 +3,4 @@ import { withOwnWorld } from "../parameters.ts";
 
 export * from "@aether/core/internal/maintenance/provisioning/plan";
 export type { Observation as Sight } from "@aether/core/internal/maintenance/provisioning/plan";
-export const planFleet = withOwnWorld(current.planFleet);
+export const planFleet = withOwnWorld(current.planProvisioning);

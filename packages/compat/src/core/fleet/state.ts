@@ -7,7 +7,7 @@ export type {
   ConditionsRow as FleetRow,
   Target,
   Targets,
-  InstanceCondition as Trouble,
+  CloudInstanceCondition as Trouble,
 } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 export const evolveFleet = withAnyEvent(fleet.evolve as typeof current.evolveConditions);
 export const fleetOf = withOwnWorld(current.conditionsOf);

@@ -3,4 +3,4 @@ import { withOwnWorld } from "../../core/parameters.ts";
 
 export const clusterRow = withOwnWorld(current.clusterRow);
 export const nodeRows = withOwnWorld(current.nodeRows);
-export const standingOf = withOwnWorld(current.standingOf);
+export const standingOf = withOwnWorld(current.classifyPeer);

@@ -8,7 +8,7 @@ import { toOlder, type Outcome } from "./outcome.ts";
 export * from "@aether/node/internal/maintenance/provisioning/calls";
 export {
   type ConditionText as TroubleText,
-  conditionOf as troubleOf,
+  toCondition as troubleOf,
 } from "@aether/node/internal/maintenance/provisioning/calls";
 export type { Outcome } from "./outcome.ts";
 
@@ -30,6 +30,6 @@ export function makeCall(p: CallParts | current.CallParts, call: Call, signal: A
 }
 
 export const nothing = toOlder(current.nothing);
-export const said = (...receipts: Outcome["receipts"]) => toOlder(current.said(...receipts));
+export const said = (...receipts: Outcome["receipts"]) => toOlder(current.withReceipts(...receipts));
 export const later = (trouble: current.ConditionText | null) => toOlder(current.later(trouble));
 export const placesBeside = withOwnWorld(current.placesBeside);

@@ -1,7 +1,7 @@
-/** A `FleetExecutor` for each leadership, behind the one object of 0.2.0. */
+/** A `ProvisioningExecutor` for each leadership, behind the one object of 0.2.0. */
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
-import type { Call, FleetSettings } from "../../core/fleet/plan.ts";
-import { FleetExecutor, type Cloud, type ExecutorParts } from "@aether/node/internal/maintenance/provisioning/executor";
+import type { Call, ProvisioningSettings } from "../../core/fleet/plan.ts";
+import { ProvisioningExecutor, type Cloud, type ExecutorParts } from "@aether/node/internal/maintenance/provisioning/executor";
 import type { ControllerContext, Reconciler } from "@aether/node/internal/cluster/runner/controller";
 import { PolledControllers, type PolledStore } from "../polling.ts";
 import { fromOlder, taskOf, type Chore, type Outcome } from "./outcome.ts";
@@ -14,7 +14,7 @@ interface LeaderParts extends Pick<ExecutorParts, "cluster" | "submit" | "caught
 }
 
 export interface HandParts extends LeaderParts {
-  readonly settings: FleetSettings;
+  readonly settings: ProvisioningSettings;
   readonly specOf: (who: Parameters<Cloud["specDigest"]>[0]) => InstanceSpec;
   readonly digestOf: (spec: InstanceSpec) => string;
   readonly call: (call: Call, signal: AbortSignal) => Promise<Outcome>;
@@ -33,12 +33,12 @@ const cloudOf = (p: HandParts): Cloud => ({
 
 export class FleetHand {
   readonly #polled: PolledControllers;
-  #executor: FleetExecutor | null = null;
+  #executor: ProvisioningExecutor | null = null;
 
   constructor(p: HandParts | (LeaderParts & { readonly cloud: Cloud })) {
     const cloud = "cloud" in p ? p.cloud : cloudOf(p);
     const start = (context: ControllerContext): Reconciler => {
-      const executor = new FleetExecutor({ ...p, ...context, cloud });
+      const executor = new ProvisioningExecutor({ ...p, ...context, cloud });
       let isCaughtUp = false;
       this.#executor = executor;
       return {

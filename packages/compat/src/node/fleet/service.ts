@@ -1,15 +1,15 @@
-/** `instanceController` as the loop that it was up to 0.2.0. */
+/** `cloudInstanceController` as the loop that it was up to 0.2.0. */
 import type { EventStore } from "../../store/types.ts";
 import type { ConnectParts } from "@aether/node/internal/maintenance/provisioning/connect";
 import {
-  instanceController,
+  cloudInstanceController,
   type CloudPort,
-  type InstanceControllerParts,
+  type CloudInstanceControllerParts,
 } from "@aether/node/internal/maintenance/provisioning/controller";
 import { poll, PolledControllers, submitterOf, type PolledStore } from "../polling.ts";
 
 export interface FleetParts
-  extends Pick<ConnectParts, "configuration" | "dialAt">, Pick<InstanceControllerParts, "gateway" | "log"> {
+  extends Pick<ConnectParts, "configuration" | "dialAt">, Pick<CloudInstanceControllerParts, "gateway" | "log"> {
   readonly settings: ConnectParts["settings"] & { readonly version: number };
   readonly store: PolledStore & Pick<EventStore, "submit">;
 }
@@ -27,7 +27,7 @@ export function startFleet(p: FleetParts): () => Promise<void> {
       return () => listeners.delete(changed);
     },
   };
-  const controller = instanceController({ ...p, cluster, node: node.name, cloud, clock: Date });
+  const controller = cloudInstanceController({ ...p, cluster, node: node.name, cloud, clock: Date });
   const polled = new PolledControllers([controller], p.store, submitterOf(p.store, node.name), Date.now, p.log);
   let { version } = p.settings;
   const look = (): Promise<void> => {

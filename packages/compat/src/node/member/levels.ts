@@ -1,6 +1,6 @@
-import * as current from "@aether/node/internal/cluster/member/levels";
+import * as current from "@aether/node/internal/cluster/member/feature-levels";
 import { withOwnWorld } from "../../core/parameters.ts";
 
-export * from "@aether/node/internal/cluster/member/levels";
-export type { LevelStatus as LevelNotes } from "@aether/node/internal/cluster/member/levels";
-export const settledLevel = withOwnWorld(current.settledLevel);
+export * from "@aether/node/internal/cluster/member/feature-levels";
+export type { FeatureLevelStatus as LevelNotes } from "@aether/node/internal/cluster/member/feature-levels";
+export const settledLevel = withOwnWorld(current.settledFeatureLevel);

@@ -79,7 +79,9 @@ export const memberFrameBytesMax = 16 * 1024 * 1024;
 export const receiptsMax = 100;
 
 /** `unknown`: a kind of a later release, to be ignored. */
-function parserOf<T extends Readonly<Record<string, Fields>>>(kinds: T): (frame: string) => FrameIn<T> | "unknown" | "malformed" {
+function createFrameParser<T extends Readonly<Record<string, Fields>>>(
+  kinds: T,
+): (frame: string) => FrameIn<T> | "unknown" | "malformed" {
   const checks = new Map(Object.entries(kinds).map(([kind, fields]) => [kind, struct(fields)]));
   return (frame) => {
     const value = parseJson(frame);
@@ -90,8 +92,8 @@ function parserOf<T extends Readonly<Record<string, Fields>>>(kinds: T): (frame:
   };
 }
 
-export const parseAgentFrame = parserOf(ofAgent);
-export const parseMemberFrame = parserOf(ofMember);
+export const parseAgentFrame = createFrameParser(ofAgent);
+export const parseMemberFrame = createFrameParser(ofMember);
 
 /** What the CA signs, with ECDSA and SHA-256; the signature is DER in base64. */
 export const successionStatement = ({ clusterId, generation, origins }: Omit<Succession, "signature">): string =>

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { featureLevel } from "../cluster/feature-level.ts";
-import { agentAddressOf, agentLevel } from "./endpoint.ts";
+import { agentAddressOf, agentFeatureLevel } from "./endpoint.ts";
 import { parseAgentFrame, parseMemberFrame, successionStatement } from "./frames.ts";
 import { drift, leaseMs, leaseWaitMs, lostMs, stopMs } from "./times.ts";
 import { parseToken, tokenText } from "./token.ts";
@@ -87,4 +87,4 @@ it("the port for agents is 1000 away from the member's", () => {
   ]);
 });
 
-it("the agent of this build reads the level of its member", () => expect(agentLevel).toBe(featureLevel));
+it("the agent of this build reads the level of its member", () => expect(agentFeatureLevel).toBe(featureLevel));

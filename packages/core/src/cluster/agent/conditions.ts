@@ -1,6 +1,6 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { members } from "../member/state.ts";
-import { standingOf, type AgentRow } from "./state.ts";
+import { agentLifecycle, type AgentRow } from "./state.ts";
 import { isNameShared, nameShared } from "./view.ts";
 
 export const nodeLost: Condition<AgentRow> = {
@@ -12,7 +12,7 @@ export const nodeLost: Condition<AgentRow> = {
   check(row, name, world) {
     // A drained node may be switched off, and a member's own agent is lost with it.
     if (
-      standingOf(row) !== "active" ||
+      agentLifecycle(row) !== "active" ||
       row.duty === "decommissioned" ||
       row.duty === "shutting-down" ||
       row.contact === "reachable"
@@ -29,7 +29,7 @@ export const nodeCloned: Condition<AgentRow> = {
   severity: "critical",
   forMs: 0,
   check(row, name) {
-    if (standingOf(row) !== "active" || !isNameShared(row.report?.state)) return null;
+    if (agentLifecycle(row) !== "active" || !isNameShared(row.report?.state)) return null;
     return {
       summary: `two machines run as node ${name}, so it starts nothing new`,
       next: { when: "switch the copy off; or, to join each machine by itself", command: `aether node revoke ${name}` },
@@ -45,7 +45,7 @@ export const agentWarning: Condition<AgentRow> = {
   forMs: 300_000,
   check(row, name) {
     const warnings = row.report?.state.warnings?.filter((each) => each.name !== nameShared) ?? [];
-    if (standingOf(row) !== "active" || warnings[0] === undefined) return null;
+    if (agentLifecycle(row) !== "active" || warnings[0] === undefined) return null;
     return {
       summary: `the agent of ${name} reports ${warnings.map((each) => each.name).join(", ")}: ${warnings[0].why}`,
       next: { when: "to see more", command: `aether node logs ${name}` },

@@ -1,14 +1,14 @@
 /** Whether a node is heard, be it an agent, a member or both. */
 import type { World } from "../../kernel/world.ts";
 import { members } from "../member/state.ts";
-import { agents, isJudged } from "./state.ts";
+import { agents, isMonitored } from "./state.ts";
 
 export const incarnationOf = (world: World, node: string): number | null => world.get(agents, node)?.row.incarnation ?? null;
 
 /** Its agent's; a member's own only if it has none. */
 export function contactOf(world: World, node: string) {
   const agent = world.get(agents, node)?.row;
-  return agent !== undefined && isJudged(agent) ? agent.contact : memberContactOf(world, node);
+  return agent !== undefined && isMonitored(agent) ? agent.contact : memberContactOf(world, node);
 }
 
 /** Nobody listens for a member that has left, so its row would stay `reachable` for ever. */

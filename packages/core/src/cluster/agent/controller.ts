@@ -3,7 +3,7 @@ import type { Command } from "../../kernel/command.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { members, type NodeRow } from "../member/state.ts";
 import { DrainAgent, ExpireAgent, ShutDownAgent, UndrainAgent } from "./commands.ts";
-import { agents, standingOf, type AgentRow } from "./state.ts";
+import { agents, agentLifecycle, type AgentRow } from "./state.ts";
 import { isDrained } from "./transitions.ts";
 
 export const agentController: Controller = {
@@ -18,7 +18,7 @@ export const agentController: Controller = {
 function follow({ name, duty, reason }: NodeRow, agent: AgentRow | undefined): readonly Command[] {
   if (agent === undefined || agent.duty === "shutting-down") return [];
   if (duty === "shutting-down") return [ShutDownAgent.of(name, { force: true, reason: "its member was shut down" })];
-  if (standingOf(agent) !== "active") return [];
+  if (agentLifecycle(agent) !== "active") return [];
   if (isDrained(duty) && agent.duty === "on-duty") return [DrainAgent.of(name, { reason })];
   return duty === "on-duty" && isDrained(agent.duty) ? [UndrainAgent.of(name, {})] : [];
 }

@@ -5,7 +5,7 @@ import { generationController } from "../generation/controller.ts";
 import { currentGeneration } from "../generation/state.ts";
 import { decideRecover } from "../cluster/recover.ts";
 import { InstanceGone, InstanceWanted } from "../cloud-instance/events.ts";
-import { releasedAgentMachines } from "../cloud-instance/state.ts";
+import { abandonedAgentMachines } from "../cloud-instance/state.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { clusterId, memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { agentController } from "./controller.ts";
@@ -201,7 +201,7 @@ it("knows the machines of agents that a recovery has released, and not those of 
   const wanted = ["a1", "a2"].map((name) => InstanceWanted.of(name, { ...spec, agent: { join: [], hash: draw() } }));
   const deleted = InstanceGone.of("a2", { attempt: 1, how: "deleted", fruitless: 0 });
   bench.world.apply([...wanted, InstanceWanted.of("n2", spec), deleted], { actor: memberOf("n1") });
-  expect(releasedAgentMachines(bench.world)).toEqual([]);
+  expect(abandonedAgentMachines(bench.world)).toEqual([]);
   const recovery = decideRecover(bench.world, {
     old: 1,
     clusterId: "cd".repeat(16),
@@ -211,7 +211,7 @@ it("knows the machines of agents that a recovery has released, and not those of 
     chain: draw(),
   });
   bench.world.apply("events" in recovery ? recovery.events : [], { actor: memberOf("n1") });
-  expect(releasedAgentMachines(bench.world)).toEqual(["a1"]);
+  expect(abandonedAgentMachines(bench.world)).toEqual(["a1"]);
 });
 
 it("a node on duty is not shut down, and the refusal names the flags that force it", () => {

@@ -13,7 +13,7 @@ import { contactEvent, dutyWord } from "../member/transitions.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { agents, dueOf, isJudged, standingOf, takesLease, type AgentRow } from "./state.ts";
+import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
 
 const contactEvents = { reachable: events.AgentReturned, suspected: events.AgentSuspected, lost: events.AgentLost };
@@ -61,7 +61,7 @@ export const agentRules = [
     const [row, member] = [world.get(agents, id)?.row, world.get(members, id)?.row];
     const hasAgent = row !== undefined && !row.left;
     const ofMember = hasAgent && (member?.left ?? true) ? nothing : decideDrain(world, DrainNode.of(id, { reason }));
-    if ("rejected" in ofMember || !hasAgent || (member?.left === false && standingOf(row) !== "active")) return ofMember;
+    if ("rejected" in ofMember || !hasAgent || (member?.left === false && agentLifecycle(row) !== "active")) return ofMember;
     const ofAgent = drain(world, id, row, reason);
     if ("rejected" in ofAgent) return ofAgent;
     const evacuates = isDrained(row.duty) ? row.evacuating : hasPlacements(world, id);
@@ -84,7 +84,7 @@ export const agentRules = [
       if (row.duty === "shutting-down") return nothing;
       if (force && reason.trim() === "")
         return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
-      const isActive = standingOf(row) === "active";
+      const isActive = agentLifecycle(row) === "active";
       if (isActive && !force && row.duty !== "decommissioned")
         return illegal(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
       const refusal = isActive && !force ? volumeRefusal(id, volumesOn(world, id)) : null;
@@ -108,7 +108,7 @@ export const agentRules = [
     events: [...new Set(names)].flatMap((name) => {
       const row = world.get(agents, name)?.row;
       const isStep =
-        row !== undefined && isJudged(row) && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
+        row !== undefined && isMonitored(row) && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
       return isStep ? [contactEvents[contact].of(name, {})] : [];
     }),
   })),

@@ -9,7 +9,7 @@ import { hasSingleton, singletonRefusal, stayRefusal, volumeRefusal, volumesOn }
 import { members } from "../member/state.ts";
 import { JoinAgent, ScaleAgents } from "./commands.ts";
 import { AgentExpected, AgentJoined } from "./events.ts";
-import { agents, isMemberName, standingOf, type AgentRow } from "./state.ts";
+import { agents, isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 
 export const agentsMax = 50_000;
 
@@ -28,7 +28,7 @@ export const joinRules = [
     const name = known?.name ?? id;
     const row = world.get(agents, name)?.row;
     // The box that did not hear the answer holds the key already.
-    if (known?.hash === hash && row?.key === key && standingOf(row) === "active") return { events: [], answer: { name } };
+    if (known?.hash === hash && row?.key === key && agentLifecycle(row) === "active") return { events: [], answer: { name } };
     const token = usableToken(world, hash, at);
     if ("rejected" in token) return token;
     if (row?.key === key)
@@ -58,7 +58,7 @@ export const joinRules = [
     const fresh = freshNames(world, count - all.length);
     const answer: ScaleAgentsAnswer = {
       count,
-      expected: [...all.slice(0, count).flatMap(({ id, row }) => (standingOf(row) === "expected" ? [id] : [])), ...fresh],
+      expected: [...all.slice(0, count).flatMap(({ id, row }) => (agentLifecycle(row) === "expected" ? [id] : [])), ...fresh],
       surplus: [...world.by(agents, "managed", "leaving"), ...all.slice(count)].map(({ id }) => id),
     };
     return tooMany(world, fresh.length) ?? { events: fresh.map((name) => AgentExpected.of(name, {})), answer };
@@ -66,7 +66,7 @@ export const joinRules = [
 ];
 
 function nameRefusal(world: World, name: string, row: AgentRow | undefined, isNamedByToken: boolean): Rejection | null {
-  if (row !== undefined && standingOf(row) === "active") {
+  if (row !== undefined && agentLifecycle(row) === "active") {
     const hint = `choose another name with --name; if this box replaces it, first: aether node revoke ${name}`;
     return reject("conflict", `there is a node ${name} already`, hint);
   }
@@ -90,7 +90,7 @@ function tooMany(world: World, more: number): Rejection | null {
 }
 
 const worth = (row: AgentRow): number =>
-  standingOf(row) === "active" ? 1 + Number(row.duty === "on-duty") + 2 * Number(row.contact === "reachable") : 0;
+  agentLifecycle(row) === "active" ? 1 + Number(row.duty === "on-duty") + 2 * Number(row.contact === "reachable") : 0;
 
 /** a1, a2, …: the lowest that no row has. The machine of one that left may still be on its way out. */
 function freshNames(world: World, count: number): readonly string[] {

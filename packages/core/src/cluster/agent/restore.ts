@@ -6,7 +6,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { drainObstacle, isMachineDrain, isRebootDrain } from "../member/borrowed-drain.ts";
-import { isMemberName, standingOf, type AgentRow } from "./state.ts";
+import { isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentRestored, AgentRevoked, Desired } from "./events.ts";
 import { isDrained } from "./transitions.ts";
 
@@ -16,7 +16,7 @@ export const agentBackup: NonNullable<Noun<AgentRow>["backup"]> = {
   folder: "agents",
   v: 1,
   upcast: {},
-  wanted: (row) => ({ ...desiredOf(row), ...(row.managed ? { managed: true } : {}) }),
+  wanted: (row) => ({ ...toDesiredState(row), ...(row.managed ? { managed: true } : {}) }),
   observed: ({ key: _key, profile: _profile, reason: _reason, revoked: _revoked, ...observed }) => observed,
   row: (wanted, observed) => ({
     ...(wanted as Desired),
@@ -30,7 +30,7 @@ export const isBoundAgent = (id: string, wanted: unknown): boolean =>
   isMemberName(id) || (wanted as { readonly managed?: unknown } | null)?.managed === true;
 
 /** One that never joined has nothing to come back with. */
-function desiredOf({ key, profile, duty, reason, revoked }: AgentRow): Desired {
+function toDesiredState({ key, profile, duty, reason, revoked }: AgentRow): Desired {
   const staying = isDrained(duty) ? "drained" : "on-duty";
   return { key, profile, duty: duty === "shutting-down" || key === null ? "gone" : staying, reason, revoked };
 }
@@ -43,10 +43,11 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown, world?:
   const desired = decoded.success;
   if (now === undefined) return isBoundAgent(id, wanted) ? [] : [AgentRestored.of(id, desired)];
   // A recovery can lose a revocation that a backup has.
-  if (desired.revoked && desired.key === now.key && standingOf(now) === "active")
+  if (desired.revoked && desired.key === now.key && agentLifecycle(now) === "active")
     return [AgentRevoked.of(id, { reason: desired.reason })];
   if (desired.duty === "gone" || desired.revoked) return [];
-  if (standingOf(now) !== "active" || now.duty === "shutting-down") return "it was revoked or has left, and has to join again";
+  if (agentLifecycle(now) !== "active" || now.duty === "shutting-down")
+    return "it was revoked or has left, and has to join again";
   if (now.key !== desired.key) return "another box has this name now";
   const events: DomainEvent[] = [];
   if (canonicalJson(now.profile) !== canonicalJson(desired.profile))

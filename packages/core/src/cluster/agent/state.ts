@@ -41,9 +41,9 @@ export interface AgentRow {
   readonly formerHosts?: readonly { readonly host: string; readonly index: number }[];
 }
 
-export type Standing = "expected" | "active" | "revoked" | "left";
+export type AgentLifecycle = "expected" | "active" | "revoked" | "left";
 
-export function standingOf(row: AgentRow): Standing {
+export function agentLifecycle(row: AgentRow): AgentLifecycle {
   if (row.left) return "left";
   if (row.revoked) return "revoked";
   return row.key === null ? "expected" : "active";
@@ -56,7 +56,7 @@ export const dueOf = ({ duty, since, left, deadline }: AgentRow): number | null 
   duty === "shutting-down" ? since.at + (left ? leftKeptMs : stopMs) : (deadline ?? null);
 
 /** Whether the leader listens for it. Also for one that is revoked or was thrown out: `lost` says that its lease is over. */
-export const isJudged = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
+export const isMonitored = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
 
 /** It has left, and holds no lease any more. */
 export const isGone = ({ left, vacated, contact }: AgentRow): boolean => left && (vacated || contact === "lost");
@@ -65,7 +65,7 @@ export const isGone = ({ left, vacated, contact }: AgentRow): boolean => left &&
 export const reportedIn = ({ report }: Pick<AgentRow, "report">): number =>
   report === null || report.state.partial ? 0 : report.stamp.epoch.generation;
 
-const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (standingOf(row) === "active" ? [key(row)] : []);
+const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (agentLifecycle(row) === "active" ? [key(row)] : []);
 
 /** Members are called n1, n2, …, also those to come. */
 export const isMemberName = (name: string): boolean => /^n\d+$/.test(name);
@@ -77,16 +77,16 @@ function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): re
 }
 
 /** From this level on an agent holds back the ports that its workloads have given up. */
-export const portHoldsLevel = 6;
+export const portHoldsFeatureLevel = 6;
 
 /**
  * A lost node may serve by its last view, also after it was switched off and on. That ends only by an operator's word that it is gone.
  * A drained one has said that it runs nothing.
  */
 function routingKeys(row: AgentRow): readonly string[] {
-  if (standingOf(row) !== "active" || row.duty === "decommissioned") return [];
+  if (agentLifecycle(row) !== "active" || row.duty === "decommissioned") return [];
   if (row.contact === "lost") return ["stale-routes"];
-  return row.report !== null && row.report.state.level < portHoldsLevel ? ["no-port-holds"] : [];
+  return row.report !== null && row.report.state.level < portHoldsFeatureLevel ? ["no-port-holds"] : [];
 }
 
 export const agents: Table<
@@ -95,15 +95,15 @@ export const agents: Table<
 > = {
   name: "agent",
   indexes: {
-    standing: (row) => [standingOf(row)],
+    standing: (row) => [agentLifecycle(row)],
     contact: ifActive((row) => row.contact),
-    silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
+    silent: (row) => (isMonitored(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
     generation: ifActive((row) => String(reportedIn(row))),
     managed: managedKeys,
     bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
     host: ({ report, formerHosts = [] }) => [...new Set([report?.state.host ?? [], formerHosts.map(({ host }) => host)].flat())],
     promoted: (row) =>
-      standingOf(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
+      agentLifecycle(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
       ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),

@@ -7,7 +7,7 @@ import { admittedJson } from "../../testing/admitted-json.ts";
 import { readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { members } from "../member/state.ts";
 import { settings } from "../setting/state.ts";
-import { changesOf, chosenBy, planRestore, type Plan } from "./plan.ts";
+import { diffFields, chosenBy, planRestore, type Plan } from "./plan.ts";
 import { filesOf, observedFolder, parseThing, type WantedThing } from "./thing-files.ts";
 
 /** Path and text of everything that is wanted in a world. */
@@ -147,10 +147,10 @@ const withoutReasons = (files: ReadonlyMap<string, string>): Map<string, string>
 
 describe("what changes of a value", () => {
   it("is told where both sides have fields, else as a whole", () => {
-    expect(changesOf(1, 1, "a")).toEqual([]);
-    expect(changesOf({ a: { b: 1, c: 2 } }, { a: { b: 1, c: 3 } }, "")).toEqual([{ field: "a.c", from: 2, to: 3 }]);
-    expect(changesOf([1], [2], "list")).toEqual([{ field: "list", from: [1], to: [2] }]);
-    expect(changesOf({ a: 1 }, undefined, "")).toEqual([{ field: "", from: { a: 1 }, to: undefined }]);
-    expect(changesOf({ a: null }, {}, "")).toEqual([{ field: "a", from: null, to: undefined }]);
+    expect(diffFields(1, 1, "a")).toEqual([]);
+    expect(diffFields({ a: { b: 1, c: 2 } }, { a: { b: 1, c: 3 } }, "")).toEqual([{ field: "a.c", from: 2, to: 3 }]);
+    expect(diffFields([1], [2], "list")).toEqual([{ field: "list", from: [1], to: [2] }]);
+    expect(diffFields({ a: 1 }, undefined, "")).toEqual([{ field: "", from: { a: 1 }, to: undefined }]);
+    expect(diffFields({ a: null }, {}, "")).toEqual([{ field: "a", from: null, to: undefined }]);
   });
 });

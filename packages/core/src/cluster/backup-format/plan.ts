@@ -116,7 +116,7 @@ function planThing(
     noun,
     id,
     kind,
-    fields: changesOf(now, wanted, ""),
+    fields: diffFields(now, wanted, ""),
     wanted,
     events,
     version: stored?.version ?? 0,
@@ -125,10 +125,10 @@ function planThing(
 }
 
 /** Field by field where both sides are objects, else the whole value. */
-export function changesOf(from: unknown, to: unknown, at: string): FieldChange[] {
+export function diffFields(from: unknown, to: unknown, at: string): FieldChange[] {
   if (!isRecord(from) || !isRecord(to)) return same(from, to) ? [] : [{ field: at, from, to }];
   const names = [...new Set([...Object.keys(from), ...Object.keys(to)])].toSorted((a, b) => (a < b ? -1 : 1));
-  return names.flatMap((name) => changesOf(from[name], to[name], at === "" ? name : `${at}.${name}`));
+  return names.flatMap((name) => diffFields(from[name], to[name], at === "" ? name : `${at}.${name}`));
 }
 
 const same = (a: unknown, b: unknown): boolean => (a === undefined || b === undefined ? a === b : jsonEqual(a, b));

@@ -51,7 +51,7 @@ export function observedFile({ name, backup }: Noun, { id, version, index, at, r
 
 /** Where a thing's file lies. Ids that differ only in capitals have files that differ without them. */
 export function pathOf(folder: string, id: string): string {
-  const hash = hashOf(id);
+  const hash = hashId(id);
   const name = escaped(id);
   const short = name.length <= nameCharsMax ? name : `${name.slice(0, nameCharsMax)}~${hash}`;
   return `${folder}/${hash.slice(0, 2)}/${hash.slice(2, 3)}/${short}.json`;
@@ -62,14 +62,14 @@ export function pathOf(folder: string, id: string): string {
  * backup that was edited by hand, or one of a newer version.
  */
 export function parseThing(registry: Registry, path: string, text: string): WantedThing {
-  const { noun, id, wanted, ...more } = fieldsOf(registry, path, text);
+  const { noun, id, wanted, ...more } = parseFields(registry, path, text);
   if (Object.keys(more).length > 0) throw new BackupFault(`${path} says more than what is wanted`);
   return { noun, id, wanted };
 }
 
 /** What the file at `path` below {@link observedFolder} says. Throws {@link BackupFault} as {@link parseThing} does. */
 export function parseObserved(registry: Registry, path: string, text: string): ObservedThing {
-  const { noun, id, version, index, at, observed, ...more } = fieldsOf(registry, path, text);
+  const { noun, id, version, index, at, observed, ...more } = parseFields(registry, path, text);
   if (!isWhole(version) || !isWhole(index) || !isWhole(at) || Object.keys(more).length > 0)
     throw new BackupFault(`${path} does not say of which log position its row is`);
   return { noun, id, version, index, at, observed };
@@ -79,7 +79,7 @@ const isWhole = (value: unknown): value is number => Number.isSafeInteger(value)
 
 type Fields = Readonly<Record<string, unknown>> & { readonly noun: string; readonly id: string };
 
-function fieldsOf(registry: Registry, path: string, text: string): Fields {
+function parseFields(registry: Registry, path: string, text: string): Fields {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -110,7 +110,7 @@ function escapedChar(char: string): string {
 }
 
 /** FNV-1a of the id's UTF-16 units, eight hex digits: it spreads things over folders, and proves nothing. */
-function hashOf(id: string): string {
+function hashId(id: string): string {
   let h = 0x811c9dc5;
   for (let i = 0; i < id.length; i++) {
     const unit = id.charCodeAt(i);

@@ -3,14 +3,14 @@ import { defineNoun } from "../../kernel/noun.ts";
 import { cloudFailing } from "./conditions.ts";
 import { conditionRules } from "./decide.ts";
 import { conditionEvents } from "./events.ts";
-import { fleetRoutes } from "./routes.ts";
-import { evolveConditions, instanceConditions } from "./state.ts";
+import { cloudInstanceRoutes } from "./routes.ts";
+import { evolveConditions, cloudInstanceConditions } from "./state.ts";
 
-export const instanceCondition = defineNoun({
-  ...instanceConditions,
+export const cloudInstanceCondition = defineNoun({
+  ...cloudInstanceConditions,
   events: conditionEvents,
   commands: conditionRules,
   evolve: evolveConditions,
-  routes: [fleetRoutes],
+  routes: [cloudInstanceRoutes],
   conditions: [cloudFailing],
 });

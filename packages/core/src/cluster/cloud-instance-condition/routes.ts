@@ -1,7 +1,7 @@
 /** The route of cloud machines. Times are Unix milliseconds. */
 import * as Schema from "effect/Schema";
-import { instances } from "../cloud-instance/state.ts";
-import { instanceStates, mayLive } from "../cloud-instance/transitions.ts";
+import { cloudInstances } from "../cloud-instance/state.ts";
+import { cloudInstanceStates, mayLive } from "../cloud-instance/transitions.ts";
 import { consistency, Count } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { areas } from "./events.ts";
@@ -12,13 +12,13 @@ const Text = Schema.String;
 /** Of a vendor's refusal; code and requestId are "" where it gave none. */
 const fault = { tag: Text, code: Text, requestId: Text, message: Text, index: Count, at: Count } as const;
 
-export const InstanceAnswer = Schema.Struct({
+export const CloudInstanceAnswer = Schema.Struct({
   node: Text,
   provider: Text,
   attempt: Count,
   zone: Text,
   size: Text,
-  state: Schema.Literals(instanceStates),
+  state: Schema.Literals(cloudInstanceStates),
   /** The vendor's name of it. */
   id: Schema.NullOr(Text),
   address: Schema.NullOr(Text),
@@ -45,17 +45,17 @@ const Targets = Schema.Struct({
   done: Schema.NullOr(Schema.Struct({ added: Count, removed: Count, at: Count })),
 });
 
-export const InstancesAnswer = Schema.Struct({
+export const CloudInstancesAnswer = Schema.Struct({
   index: Count,
   /** By node; those that are gone too, until a node of that name gets another. Of agents: while they are expected. */
-  instances: Schema.Array(InstanceAnswer),
+  instances: Schema.Array(CloudInstanceAnswer),
   /** What stands in the leader's way, besides the faults of single instances. */
   troubles: Schema.Array(Schema.Struct({ area: Schema.Literals(areas), ...fault })),
   /** Who is, or should be, behind the load balancer; null where there is none. */
   targets: Schema.NullOr(Targets),
 }).annotate({ identifier: "Instances" });
 
-export const fleetRoutes = routeGroup("instances", "Machines, as the leader wants and sees them.", {
+export const cloudInstanceRoutes = routeGroup("instances", "Machines, as the leader wants and sees them.", {
   list: route({
     method: "GET",
     path: "/v1/instances",
@@ -63,9 +63,9 @@ export const fleetRoutes = routeGroup("instances", "Machines, as the leader want
     summary: "The machines of the nodes, in a cloud",
     description: "Nothing is asked of the vendor: it is what the log says.",
     query: consistency,
-    success: InstancesAnswer,
+    success: CloudInstancesAnswer,
     read: (world, request) => {
-      const rows = [...world.all(instances)]
+      const rows = [...world.all(cloudInstances)]
         .filter(({ id, row }) => row.agent === undefined || mayLive(row.state) || isExpectedAgent(world, id))
         .toSorted((a, b) => (a.id < b.id ? -1 : 1));
       const shown = rows.map(({ row, version, index, at }) => ({ ...row, version, index, at }));

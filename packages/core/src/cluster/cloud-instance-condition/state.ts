@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { Area, ConditionEvent } from "./events.ts";
 
-export interface InstanceCondition {
+export interface CloudInstanceCondition {
   readonly area: Area;
   readonly tag: string;
   readonly code: string;
@@ -32,18 +32,18 @@ export interface Targets {
 
 export interface ConditionsRow {
   /** At most one of each area. */
-  readonly troubles: readonly InstanceCondition[];
+  readonly troubles: readonly CloudInstanceCondition[];
   readonly targets: Targets | null;
 }
 
 /** The name `fleet` and the key `troubles` are stored, and so stay as released. */
-export const instanceConditions: Table<ConditionsRow> = { name: "fleet" };
+export const cloudInstanceConditions: Table<ConditionsRow> = { name: "fleet" };
 
 const empty: ConditionsRow = { troubles: [], targets: null };
 
 /** The row of a world; empty where nothing ever happened. */
 export function conditionsOf(world: World): ConditionsRow {
-  for (const { row } of world.all(instanceConditions)) return row;
+  for (const { row } of world.all(cloudInstanceConditions)) return row;
   return empty;
 }
 

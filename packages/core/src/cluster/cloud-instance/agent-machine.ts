@@ -3,23 +3,23 @@ import { tokenIdOf } from "../agent-protocol/token.ts";
 import { AgentTokenCreated, AgentTokenForgotten } from "../agent-token/events.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { tokens } from "../agent-token/state.ts";
-import { agents, standingOf } from "../agent/state.ts";
+import { agents, agentLifecycle } from "../agent/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import type { InstanceRow } from "./state.ts";
+import type { CloudInstanceRow } from "./state.ts";
 
 /** An intent stays open while the vendor refuses the leader's credentials. */
 const tokenMs = 86_400_000;
 
 export function isExpectedAgent(world: World, name: string): boolean {
   const row = world.get(agents, name)?.row;
-  return row !== undefined && standingOf(row) === "expected";
+  return row !== undefined && agentLifecycle(row) === "expected";
 }
 
 /** Whether an agent has joined from this very machine, and has neither left nor been revoked. */
-export function carriesAgent(world: World, { node, agent }: InstanceRow): boolean {
+export function carriesAgent(world: World, { node, agent }: CloudInstanceRow): boolean {
   const row = world.get(agents, node)?.row;
-  return agent !== undefined && row?.token === tokenIdOf(agent.hash) && standingOf(row) === "active";
+  return agent !== undefined && row?.token === tokenIdOf(agent.hash) && agentLifecycle(row) === "active";
 }
 
 /** An agent that is being healed keeps its labels. */
@@ -29,7 +29,7 @@ export function tokenCreated(world: World, name: string, hash: string, now: numb
 }
 
 /** An unused token is removed, not revoked: rounds of refusals by a vendor would fill the table. */
-export function tokenWithdrawn(world: World, { agent }: InstanceRow): readonly DomainEvent[] {
+export function tokenWithdrawn(world: World, { agent }: CloudInstanceRow): readonly DomainEvent[] {
   const token = agent && world.get(tokens, tokenIdOf(agent.hash));
   return token?.row.used === 0 ? [AgentTokenForgotten.of(token.id, {})] : [];
 }

@@ -1,9 +1,9 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { members } from "../member/state.ts";
 import { agents } from "../agent/state.ts";
-import { waits, type InstanceRow } from "./state.ts";
+import { waits, type CloudInstanceRow } from "./state.ts";
 
-export const instanceHeld: Condition<InstanceRow> = {
+export const cloudInstanceHeld: Condition<CloudInstanceRow> = {
   name: "cloud-machine-missing",
   about: "the cloud gives no machine for a node that is wanted",
   severity: "warning",

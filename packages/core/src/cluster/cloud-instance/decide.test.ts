@@ -3,8 +3,8 @@ import { describe, expect, it } from "vitest";
 import { isRejection, type Command } from "../../kernel/command.ts";
 import { clusterId, firstMembers, memberOf, operator, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
 import { actorOf, story } from "../../testing/rules-stories.ts";
-import { instances, type InstanceRow } from "./state.ts";
-import { instanceTransitions, mayLive } from "./transitions.ts";
+import { cloudInstances, type CloudInstanceRow } from "./state.ts";
+import { cloudInstanceTransitions, mayLive } from "./transitions.ts";
 
 const n1 = memberOf("n1");
 
@@ -19,7 +19,7 @@ function inCloud(): RulesBench {
     b.try({ type: "AdoptInstance", id: name, attempt: 1, zone: "a", size: "s", instance: `i-${name}`, address });
   return b;
 }
-const rowOf = (b: RulesBench, node: string): InstanceRow | undefined => b.world.get(instances, node)?.row;
+const rowOf = (b: RulesBench, node: string): CloudInstanceRow | undefined => b.world.get(cloudInstances, node)?.row;
 const about = (id: string, attempt: number) => ({
   want: (zone = "a"): Command => ({ type: "WantInstance", id, attempt, zone, size: "s", spec: "d", why: "joining" }),
   record: (step: string, instance = "i-4"): Command => ({
@@ -149,7 +149,7 @@ describe("whatever is said of machines", () => {
           if (isRejection(done)) continue;
           for (const { type, id } of done.events.filter((event) => /^Instance(?!Condition)/.test(event.type))) {
             const [was, is] = [before.get(id), rowOf(b, id)];
-            expect(instanceTransitions).toContainEqual(
+            expect(cloudInstanceTransitions).toContainEqual(
               expect.objectContaining({ from: was?.state ?? null, event: type, to: is?.state }),
             );
             expect(is!.attempt).toBeGreaterThanOrEqual(was?.attempt ?? 0);

@@ -7,15 +7,15 @@ import type { World } from "../../kernel/world.ts";
 import { hasJoined, members, type NodeRow } from "../member/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { instances, removedForHealing, waits, type InstanceRow } from "./state.ts";
-import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
+import { cloudInstances, removedForHealing, waits, type CloudInstanceRow } from "./state.ts";
+import { mayLive, stateAfter, type CloudInstanceState } from "./transitions.ts";
 import { carriesAgent, isExpectedAgent, tokenCreated, tokenWithdrawn } from "./agent-machine.ts";
 
-const rowOf = (world: World, node: string): InstanceRow | undefined => world.get(instances, node)?.row;
+const rowOf = (world: World, node: string): CloudInstanceRow | undefined => world.get(cloudInstances, node)?.row;
 const nodeOf = (world: World, node: string): NodeRow | undefined => world.get(members, node)?.row;
 
 /** The row of this attempt, or the refusal that there is none or another. */
-function current(world: World, { id, attempt }: { readonly id: string; readonly attempt: number }): InstanceRow | Rejection {
+function current(world: World, { id, attempt }: { readonly id: string; readonly attempt: number }): CloudInstanceRow | Rejection {
   const row = rowOf(world, id);
   if (row === undefined) return reject("not_found", `node ${id} has no machine`, "aether node list shows those there are");
   if (row.attempt === attempt) return row;
@@ -24,9 +24,9 @@ function current(world: World, { id, attempt }: { readonly id: string; readonly 
 
 /** The event and `more` if the table allows it; nothing when the state is one of `already`. */
 function step(
-  row: InstanceRow,
+  row: CloudInstanceRow,
   event: DomainEvent,
-  already: readonly InstanceState[] = [],
+  already: readonly CloudInstanceState[] = [],
   more: readonly DomainEvent[] = [],
 ): Decision {
   if (already.includes(row.state)) return nothing;
@@ -36,7 +36,7 @@ function step(
 }
 
 /** The cloud that the cluster is in, or the refusal. */
-function cloudOf(world: World, node: string, isAgent = false): Exclude<Provider, "local"> | Rejection {
+function requireCloud(world: World, node: string, isAgent = false): Exclude<Provider, "local"> | Rejection {
   const cluster = theCluster(world);
   if (cluster === undefined || (isAgent ? !isExpectedAgent(world, node) : nodeOf(world, node) === undefined))
     return reject("not_found", `there is no node ${node}`, "aether node list shows those there are");
@@ -53,7 +53,7 @@ function cloudOf(world: World, node: string, isAgent = false): Exclude<Provider,
 
 export function decideWant(world: World, command: typeof commands.WantInstance.Type, context?: DecideContext): Decision {
   const { id, attempt, zone, size, spec, why, agent } = command;
-  const provider = cloudOf(world, id, agent !== undefined);
+  const provider = requireCloud(world, id, agent !== undefined);
   if (typeof provider !== "string") return provider;
   const node = nodeOf(world, id);
   if (node !== undefined && (node.left || (node.duty !== "joining" && node.duty !== "on-duty")))
@@ -69,7 +69,7 @@ export function decideWant(world: World, command: typeof commands.WantInstance.T
 }
 
 /** Why there can be no new machine of this attempt, or null. */
-function taken(row: InstanceRow | undefined, attempt: number): string | null {
+function taken(row: CloudInstanceRow | undefined, attempt: number): string | null {
   if (row === undefined) return attempt === 1 ? null : `the first attempt is 1, not ${attempt}`;
   if (mayLive(row.state)) return `node ${row.node} has a machine, which is ${row.state}`;
   return attempt === row.attempt + 1 ? null : `node ${row.node} is at attempt ${row.attempt}: ${attempt} is not the next`;
@@ -77,7 +77,7 @@ function taken(row: InstanceRow | undefined, attempt: number): string | null {
 
 export function decideAdopt(world: World, command: typeof commands.AdoptInstance.Type): Decision {
   const { id, attempt, zone, size, instance, address } = command;
-  const provider = cloudOf(world, id);
+  const provider = requireCloud(world, id);
   if (typeof provider !== "string") return provider;
   const row = rowOf(world, id);
   if (row !== undefined && row.attempt === attempt && row.id === instance) return nothing;
@@ -159,7 +159,7 @@ export function decideGone(world: World, command: typeof commands.RecordGone.Typ
   return step(row, events.InstanceGone.of(id, { attempt, how, fruitless: failedAttempts }), ["gone"], tokenWithdrawn(world, row));
 }
 
-export const instanceRules = [
+export const cloudInstanceRules = [
   commands.WantInstance.decidedBy(decideWant),
   commands.AdoptInstance.decidedBy(decideAdopt),
   commands.RecordInstance.decidedBy(decideRecord),

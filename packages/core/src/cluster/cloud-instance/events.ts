@@ -86,7 +86,7 @@ export const InstanceGone = defineEvent({
   fields: { attempt, how: diagnostic(512), fruitless: between(0, attemptMax) },
 });
 
-export const instanceEvents = [
+export const cloudInstanceEvents = [
   InstanceWanted,
   InstanceAdopted,
   InstanceAccepted,
@@ -99,4 +99,4 @@ export const instanceEvents = [
   InstanceRemovalWanted,
   InstanceGone,
 ];
-export type InstanceEvent = EventOf<(typeof instanceEvents)[number]>;
+export type CloudInstanceEvent = EventOf<(typeof cloudInstanceEvents)[number]>;

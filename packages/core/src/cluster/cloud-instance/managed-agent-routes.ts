@@ -4,8 +4,8 @@ import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { hasSingleton, volumesOn } from "../member/holdings.ts";
 import { contacts, duties } from "../member/transitions.ts";
-import { agents, standingOf } from "../agent/state.ts";
-import { releasedAgentMachines } from "./state.ts";
+import { agents, agentLifecycle } from "../agent/state.ts";
+import { abandonedAgentMachines } from "./state.ts";
 
 const ManagedAgent = Schema.Struct({
   name: Schema.String,
@@ -44,7 +44,7 @@ export const managedAgentRoutes = routeGroup("managedAgents", "Agents that the c
         .flatMap((key) => world.by(agents, "managed", key))
         .map(({ id, row }) => ({
           name: id,
-          standing: standingOf(row),
+          standing: agentLifecycle(row),
           duty: row.duty,
           contact: row.contact,
           reason: row.reason,
@@ -56,7 +56,7 @@ export const managedAgentRoutes = routeGroup("managedAgents", "Agents that the c
         index,
         agents: shown,
         joinedByHand: world.countBy(agents, "standing", "active") - active.length,
-        releasedMachines: releasedAgentMachines(world),
+        releasedMachines: abandonedAgentMachines(world),
       };
     },
   }),

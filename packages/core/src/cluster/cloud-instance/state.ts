@@ -2,8 +2,8 @@
 import type { EventContext } from "../../kernel/event.ts";
 import type { Provider } from "../../kernel/grammar.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import type { AgentJoin, InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
-import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
+import type { AgentJoin, InstanceAdopted, CloudInstanceEvent, InstanceWanted } from "./events.ts";
+import { mayLive, stateAfter, type CloudInstanceState } from "./transitions.ts";
 
 /** A place that had no room. */
 export interface Tried {
@@ -13,7 +13,7 @@ export interface Tried {
   readonly code: string;
 }
 
-export interface InstanceFault {
+export interface CloudInstanceFault {
   readonly tag: string;
   readonly code: string;
   readonly requestId: string;
@@ -23,7 +23,7 @@ export interface InstanceFault {
   readonly at: number;
 }
 
-export interface InstanceRow {
+export interface CloudInstanceRow {
   readonly node: string;
   readonly provider: Provider;
   /** The newest; rows stay when the machine is gone, because this only grows. */
@@ -31,7 +31,7 @@ export interface InstanceRow {
   /** "" where the region has only one place. */
   readonly zone: string;
   readonly size: string;
-  readonly state: InstanceState;
+  readonly state: CloudInstanceState;
   /** The vendor's name of it; null until it has told one. */
   readonly id: string | null;
   readonly address: string | null;
@@ -46,7 +46,7 @@ export interface InstanceRow {
   /** Failed attempts: those in a row after which the node has still never joined. */
   readonly fruitless: number;
   /** Why the vendor made none; null once another attempt is wanted. */
-  readonly fault: InstanceFault | null;
+  readonly fault: CloudInstanceFault | null;
   /** It needs an operator: nothing is tried until one says so. */
   readonly held: boolean;
   /** Absent from the machines of members. */
@@ -54,7 +54,7 @@ export interface InstanceRow {
 }
 
 /** `zone` and `agentZone` find the machines of members and of agents that may exist: each kind is spread by itself. */
-export const instances: Table<InstanceRow, "zone" | "agentZone" | "state" | "vendorId"> = {
+export const cloudInstances: Table<CloudInstanceRow, "zone" | "agentZone" | "state" | "vendorId"> = {
   name: "instance",
   indexes: {
     zone: (row) => (mayLive(row.state) && row.agent === undefined ? [row.zone] : []),
@@ -65,27 +65,31 @@ export const instances: Table<InstanceRow, "zone" | "agentZone" | "state" | "ven
 };
 
 /** How `why` begins when a recovery gave the machine up without deleting it. It is stored in logs. */
-export const releasedByRecovery = "let go: the cluster was recovered";
+export const abandonedByRecovery = "let go: the cluster was recovered";
 
 /** The `why` of a machine that has served, and so is no failed attempt. */
 export const removedForHealing = "its node was lost and is fenced";
 
 /** The agents whose machines a recovery gave up. The log does not learn when somebody deletes them. */
-export const releasedAgentMachines = (world: World): readonly string[] =>
+export const abandonedAgentMachines = (world: World): readonly string[] =>
   world
-    .by(instances, "state", "gone")
-    .flatMap(({ id, row }) => (row.agent !== undefined && row.why.startsWith(releasedByRecovery) ? [id] : []));
+    .by(cloudInstances, "state", "gone")
+    .flatMap(({ id, row }) => (row.agent !== undefined && row.why.startsWith(abandonedByRecovery) ? [id] : []));
 
 export const triedMax = 64;
 /** So many attempts may come to nothing before an operator is waited for. */
 export const failedAttemptsMax = 3;
 
 /** Whether the leader tries nothing until an operator says so, or until it has waited for room. */
-export const waits = (row: InstanceRow | undefined): boolean =>
+export const waits = (row: CloudInstanceRow | undefined): boolean =>
   row !== undefined && (row.held || (row.state === "refused" && row.tried.length > 0));
 
 /** Throws on an event that the table does not allow: decide must not have made it. */
-export function evolveInstance(row: InstanceRow | undefined, event: InstanceEvent, { index, at }: EventContext): InstanceRow {
+export function evolveCloudInstance(
+  row: CloudInstanceRow | undefined,
+  event: CloudInstanceEvent,
+  { index, at }: EventContext,
+): CloudInstanceRow {
   const state = stateAfter(row?.state, event.type);
   if (state === undefined)
     throw new Error(`${event.type} is not legal for the instance of ${event.id}, which is ${row?.state ?? "not there"}`);
@@ -96,9 +100,9 @@ export function evolveInstance(row: InstanceRow | undefined, event: InstanceEven
 }
 
 function begun(
-  row: InstanceRow | undefined,
+  row: CloudInstanceRow | undefined,
   event: typeof InstanceWanted.Type | typeof InstanceAdopted.Type,
-): Omit<InstanceRow, "state" | "since"> {
+): Omit<CloudInstanceRow, "state" | "since"> {
   const { attempt, zone, size, provider } = event;
   const isAgain = row?.tried.some((one) => one.zone === zone && one.size === size) === true;
   const isAdopted = event.type === "InstanceAdopted";
@@ -122,10 +126,10 @@ function begun(
 
 /** What an event changes besides the state. */
 function change(
-  row: InstanceRow,
-  event: InstanceEvent,
+  row: CloudInstanceRow,
+  event: CloudInstanceEvent,
   entry: { readonly index: number; readonly at: number },
-): Partial<InstanceRow> {
+): Partial<CloudInstanceRow> {
   switch (event.type) {
     case "InstanceAccepted":
       return { id: event.instance, tried: [] };

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { instanceEvents } from "./events.ts";
-import { instanceStates, instanceTransitions, mayLive, renderInstanceTable, stateAfter } from "./transitions.ts";
+import { cloudInstanceEvents } from "./events.ts";
+import { cloudInstanceStates, cloudInstanceTransitions, mayLive, renderCloudInstanceTable, stateAfter } from "./transitions.ts";
 
 const page = join(import.meta.dirname, "../../../../../docs/internals/workloads/instance-states.md");
 const words = `# The states of a node's machine
@@ -14,9 +14,9 @@ change a cloud writes an intent first and a receipt afterwards; what only the ve
 
 describe("the states of a machine", () => {
   it("allow from each state exactly these events, and no others", () => {
-    const legal = [undefined, ...instanceStates].map((from) => [
+    const legal = [undefined, ...cloudInstanceStates].map((from) => [
       from ?? "none",
-      instanceEvents.map(({ type }) => type.slice("Instance".length)).filter((type) => stateAfter(from, `Instance${type}`)),
+      cloudInstanceEvents.map(({ type }) => type.slice("Instance".length)).filter((type) => stateAfter(from, `Instance${type}`)),
     ]);
     expect(Object.fromEntries(legal)).toEqual({
       none: ["Wanted", "Adopted"],
@@ -33,14 +33,14 @@ describe("the states of a machine", () => {
   });
 
   it("let a new machine be wanted only where none may live, and end in nothing but a proof that it is gone or was never made", () => {
-    for (const { from, event, to } of instanceTransitions) {
+    for (const { from, event, to } of cloudInstanceTransitions) {
       if (event === "InstanceWanted" || event === "InstanceAdopted") expect(from !== null && mayLive(from)).toBe(false);
       if (from !== null && mayLive(from) && !mayLive(to)) expect(["InstanceGone", "InstanceRefused"]).toContain(event);
     }
   });
 
   it("are listed in docs/internals/workloads/instance-states.md (rewrite it with AETHER_REWRITE=1)", () => {
-    const text = `${words}${renderInstanceTable()}`;
+    const text = `${words}${renderCloudInstanceTable()}`;
     if (process.env["AETHER_REWRITE"] === "1") writeFileSync(page, text);
     expect(readFileSync(page, "utf8")).toBe(text);
   });

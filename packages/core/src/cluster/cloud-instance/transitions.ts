@@ -1,6 +1,6 @@
 /** The life of a node's machine in a cloud, as data. Each step is an intent before a call to the vendor, or a receipt after it. */
 
-export const instanceStates = [
+export const cloudInstanceStates = [
   "wanted",
   "accepted",
   "running",
@@ -11,26 +11,26 @@ export const instanceStates = [
   "gone",
   "refused",
 ] as const;
-export type InstanceState = (typeof instanceStates)[number];
+export type CloudInstanceState = (typeof cloudInstanceStates)[number];
 
-export interface InstanceTransition {
+export interface CloudInstanceTransition {
   /** Null: the node has never had a machine. */
-  readonly from: InstanceState | null;
+  readonly from: CloudInstanceState | null;
   readonly event: string;
-  readonly to: InstanceState;
+  readonly to: CloudInstanceState;
   /** Who says so, and on which evidence. */
   readonly by: string;
 }
 
 /** In these there is, or may be, a machine that somebody pays for. */
-const living: readonly InstanceState[] = ["wanted", "accepted", "running", "enrolled", "stopping", "stopped", "removing"];
+const living: readonly CloudInstanceState[] = ["wanted", "accepted", "running", "enrolled", "stopping", "stopped", "removing"];
 /** The vendor has named it. */
-const known: readonly InstanceState[] = ["accepted", "running", "enrolled", "stopping", "stopped"];
-const none: readonly (InstanceState | null)[] = [null, "refused", "gone"];
+const known: readonly CloudInstanceState[] = ["accepted", "running", "enrolled", "stopping", "stopped"];
+const none: readonly (CloudInstanceState | null)[] = [null, "refused", "gone"];
 
 const seenGone = "leader: the vendor says that it has none such, twice and a while apart, or has finished its deletion";
 
-export const instanceTransitions: readonly InstanceTransition[] = [
+export const cloudInstanceTransitions: readonly CloudInstanceTransition[] = [
   ...none.map((from) => ({ from, event: "InstanceWanted", to: "wanted", by: "leader: intent" }) as const),
   ...none.map((from) => ({ from, event: "InstanceAdopted", to: "enrolled", by: "bootstrap: it made it" }) as const),
   { from: "wanted", event: "InstanceAccepted", to: "accepted", by: "leader: the vendor has named it" },
@@ -48,19 +48,20 @@ export const instanceTransitions: readonly InstanceTransition[] = [
   ...living.map((from) => ({ from, event: "InstanceGone", to: "gone", by: seenGone }) as const),
 ];
 
-const key = (from: InstanceState | null, event: string): string => `${from ?? ""}/${event}`;
-const table = new Map(instanceTransitions.map((row) => [key(row.from, row.event), row.to]));
-if (table.size !== instanceTransitions.length) throw new Error("two transitions of an instance have one start and one event");
+const key = (from: CloudInstanceState | null, event: string): string => `${from ?? ""}/${event}`;
+const table = new Map(cloudInstanceTransitions.map((row) => [key(row.from, row.event), row.to]));
+if (table.size !== cloudInstanceTransitions.length)
+  throw new Error("two transitions of an instance have one start and one event");
 
 /** The state after the event; undefined when the table does not allow it. `from` undefined: the node never had a machine. */
-export const stateAfter = (from: InstanceState | undefined, event: string): InstanceState | undefined =>
+export const stateAfter = (from: CloudInstanceState | undefined, event: string): CloudInstanceState | undefined =>
   table.get(key(from ?? null, event));
 
 /** Whether there is, or may be, a machine. */
-export const mayLive = (state: InstanceState): boolean => living.includes(state);
+export const mayLive = (state: CloudInstanceState): boolean => living.includes(state);
 
 /** The table as Markdown, for the docs. */
-export function renderInstanceTable(): string {
-  const rows = instanceTransitions.map(({ from, event, to, by }) => `| ${from ?? "–"} | \`${event}\` | ${to} | ${by} |`);
+export function renderCloudInstanceTable(): string {
+  const rows = cloudInstanceTransitions.map(({ from, event, to, by }) => `| ${from ?? "–"} | \`${event}\` | ${to} | ${by} |`);
   return ["| from | event | to | by, when |", "|---|---|---|---|", ...rows, ""].join("\n");
 }

@@ -1,8 +1,8 @@
 /** The rules of a changed cluster file: what may change, and who was faster. */
 import { compareConfigurations } from "../../config/changes.ts";
-import { cloudSettingsOf } from "../../config/cloud-settings.ts";
-import { memberSettingsOf } from "../../config/member-settings.ts";
-import { instances } from "../cloud-instance/state.ts";
+import { parseCloudSettings } from "../../config/cloud-settings.ts";
+import { parseMemberSettings } from "../../config/member-settings.ts";
+import { cloudInstances } from "../cloud-instance/state.ts";
 import { mayLive } from "../cloud-instance/transitions.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
 import { isCloud } from "../../kernel/grammar.ts";
@@ -23,7 +23,7 @@ export function decideConfigure(world: World, { id, configuration, replaces }: t
     return reject("stale", message, "look at the difference again: aether cluster apply FILE");
   }
   const readable =
-    memberSettingsOf(configuration) !== null && (!isCloud(row.provider) || cloudSettingsOf(configuration) !== null);
+    parseMemberSettings(configuration) !== null && (!isCloud(row.provider) || parseCloudSettings(configuration) !== null);
   if (!readable)
     return reject("invalid", "the configuration does not say what members need", "aether cluster apply FILE writes one");
   // How many members there are is the row's own, and changes by another command.
@@ -53,6 +53,6 @@ const secretKey = "security.cluster_secret";
 
 /** The vendor was asked for a machine, or is about to be, and has not named one yet. */
 function isMaking(world: World): boolean {
-  for (const { row } of world.all(instances)) if (row.id === null && mayLive(row.state)) return true;
+  for (const { row } of world.all(cloudInstances)) if (row.id === null && mayLive(row.state)) return true;
   return false;
 }

@@ -4,7 +4,7 @@ import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { NodeExpected, NodeJoined } from "../member/events.ts";
 import { InstanceRetried } from "../cloud-instance/events.ts";
-import { instances, waits } from "../cloud-instance/state.ts";
+import { cloudInstances, waits } from "../cloud-instance/state.ts";
 import { allMembers, type NodeRow } from "../member/state.ts";
 import { dutyWord } from "../member/transitions.ts";
 import { SettingChanged } from "../setting/events.ts";
@@ -82,7 +82,7 @@ export interface ScaleAnswer {
 
 /** Whose machines were refused and wait: to scale is to say that they are to be tried again. */
 function retried(world: World, names: readonly string[], { role, name }: Identity): readonly DomainEvent[] {
-  const waiting = names.filter((node) => waits(world.get(instances, node)?.row));
+  const waiting = names.filter((node) => waits(world.get(cloudInstances, node)?.row));
   return waiting.map((node) => InstanceRetried.of(node, { by: `${role}:${name}` }));
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { clusterId, memberOf, RulesBench } from "../../testing/rules-bench.ts";
 import { ClusterInitialised } from "./events.ts";
-import { featureLevel, levelToRaise } from "./feature-level.ts";
+import { featureLevel, nextFeatureLevel } from "./feature-level.ts";
 import { clusters } from "./state.ts";
 
 const n1 = memberOf("n1");
@@ -10,18 +10,18 @@ const reads = (levels: Readonly<Record<number, number>>) =>
 
 describe("the level that a cluster can be raised to", () => {
   it("is what every member reads, and no more than this build knows", () => {
-    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 2, 2: 2, 3: 2 }))).toBe(2);
-    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 99, 2: 99, 3: 99 }))).toBe(featureLevel);
+    expect(nextFeatureLevel(1, [1, 2, 3], reads({ 1: 2, 2: 2, 3: 2 }))).toBe(2);
+    expect(nextFeatureLevel(1, [1, 2, 3], reads({ 1: 99, 2: 99, 3: 99 }))).toBe(featureLevel);
   });
 
   it("waits for the last member of an older build, and for one that is silent", () => {
-    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 2, 2: 2, 3: 1 }))).toBeNull();
-    expect(levelToRaise(1, [1, 2, 3], reads({ 1: 2, 2: 2 }))).toBeNull();
+    expect(nextFeatureLevel(1, [1, 2, 3], reads({ 1: 2, 2: 2, 3: 1 }))).toBeNull();
+    expect(nextFeatureLevel(1, [1, 2, 3], reads({ 1: 2, 2: 2 }))).toBeNull();
   });
 
   it("does not change where it is reached, nor while nobody is a member", () => {
-    expect(levelToRaise(2, [1], reads({ 1: 2 }))).toBeNull();
-    expect(levelToRaise(1, [], reads({}))).toBeNull();
+    expect(nextFeatureLevel(2, [1], reads({ 1: 2 }))).toBeNull();
+    expect(nextFeatureLevel(1, [], reads({}))).toBeNull();
   });
 });
 

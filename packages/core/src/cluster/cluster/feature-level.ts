@@ -15,7 +15,7 @@ export const featureLevelOldest = featureLevels.oldest;
  * The level that the cluster can be raised to, or null. `reads` has the level of each member's running build, this one's included;
  * a member that was not heard counts as one that reads nothing new.
  */
-export function levelToRaise(level: number, members: readonly number[], reads: ReadonlyMap<number, number>): number | null {
+export function nextFeatureLevel(level: number, members: readonly number[], reads: ReadonlyMap<number, number>): number | null {
   const reached = Math.min(...members.map((member) => reads.get(member) ?? 0));
   return members.length > 0 && reached > level ? Math.min(reached, featureLevel) : null;
 }

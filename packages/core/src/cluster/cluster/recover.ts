@@ -3,7 +3,7 @@ import { reject, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { InstanceGone } from "../cloud-instance/events.ts";
-import { instances, releasedByRecovery } from "../cloud-instance/state.ts";
+import { cloudInstances, abandonedByRecovery } from "../cloud-instance/state.ts";
 import { mayLive } from "../cloud-instance/transitions.ts";
 import { NodeLeft, NodeRecovered, NodeShutdownStarted } from "../member/events.ts";
 import { allMembers, type NodeRow } from "../member/state.ts";
@@ -63,18 +63,18 @@ export function decideRecover(world: World, r: Recovering): Decision {
       ClusterRecovered.of(cluster.id, { from: survivor.name, oldClusterId, clusterId, member, upTo, chain }),
       NodeRecovered.of(survivor.name, { old: r.old, member, address }),
       ...gone.flatMap((row) => takenOut(row, `lost for good: the cluster was recovered from ${survivor.name} at entry ${upTo}`)),
-      ...releasedInstances(world, upTo),
+      ...abandonCloudInstances(world, upTo),
     ],
   };
 }
 
 /** Machines of the old cluster are not touched: they may hold what is lost here. `aether cloud orphans` shows them. */
-const releasedInstances = (world: World, upTo: number): readonly DomainEvent[] =>
-  [...world.all(instances)]
+const abandonCloudInstances = (world: World, upTo: number): readonly DomainEvent[] =>
+  [...world.all(cloudInstances)]
     .filter(({ row }) => mayLive(row.state))
     .toSorted((a, b) => (a.id < b.id ? -1 : 1))
     .map(({ id, row: { attempt } }) =>
-      InstanceGone.of(id, { attempt, how: `${releasedByRecovery} at entry ${upTo}`, fruitless: 0 }),
+      InstanceGone.of(id, { attempt, how: `${abandonedByRecovery} at entry ${upTo}`, fruitless: 0 }),
     );
 
 function takenOut({ name, member, duty }: NodeRow, reason: string): readonly DomainEvent[] {

@@ -6,7 +6,7 @@ import { makePlainWorld, type PlainWorld } from "../../kernel/plain-world.ts";
 import { registry } from "../../registry.ts";
 import { clusters } from "../cluster/state.ts";
 import { byName } from "../../kernel/world.ts";
-import { emptyMemory, judgeSilence, reconcile, type Action, type Memory, type MembershipFacts } from "./controller.ts";
+import { emptyMemory, classifySilence, reconcile, type Action, type Memory, type MembershipFacts } from "./controller.ts";
 import type { NodeRow } from "./state.ts";
 
 /** A cluster in a few lines: rows, a membership, logs that advance, machines that are up or down. */
@@ -254,7 +254,7 @@ describe("the membership follows the rows", () => {
 
 describe("contact", () => {
   it("is judged by silence and changes no duty", () => {
-    expect([0, 2_999, 3_000, 14_999, 15_000].map(judgeSilence)).toEqual([
+    expect([0, 2_999, 3_000, 14_999, 15_000].map(classifySilence)).toEqual([
       "reachable",
       "reachable",
       "suspected",

@@ -72,15 +72,15 @@ export function reconcile(world: World, facts: MembershipFacts, memory: Memory):
   const rows = allMembers(world);
   const rounds = countRounds(facts, memory);
   const actions: Action[] = [];
-  const say = (command: Command): void => {
+  const submit = (command: Command): void => {
     actions.push({ do: "command", command });
   };
   const { node, member, term } = facts;
-  if ((cluster.row.leader?.term ?? 0) < term) say(RecordLeader.of(cluster.id, { node, member, term }));
+  if ((cluster.row.leader?.term ?? 0) < term) submit(RecordLeader.of(cluster.id, { node, member, term }));
   for (const row of rows) {
     if (row.left) continue;
-    reportDuty(row, facts, say);
-    reportContact(row, facts, say);
+    reportDuty(row, facts, submit);
+    reportContact(row, facts, submit);
   }
   const act = facts.changing ? undefined : nextAct(rows, facts, rounds);
   if (act !== undefined) actions.push(act);
@@ -100,28 +100,28 @@ function countRounds(facts: MembershipFacts, memory: Memory): Memory["rounds"] {
   return next;
 }
 
-type Say = (command: Command) => void;
+type Submit = (command: Command) => void;
 
 /** What the membership proves about a node's duty. */
-function reportDuty(row: NodeRow, facts: MembershipFacts, say: Say): void {
+function reportDuty(row: NodeRow, facts: MembershipFacts, submit: Submit): void {
   const { name: id, member } = row;
   const votes = facts.voters.includes(member);
-  if (row.duty === "joining" && hasJoined(row) && votes && isActive(member, facts)) say(AdmitNode.of(id, { member }));
-  if (row.duty === "draining" && facts.member !== member) say(CompleteDrain.of(id, {}));
+  if (row.duty === "joining" && hasJoined(row) && votes && isActive(member, facts)) submit(AdmitNode.of(id, { member }));
+  if (row.duty === "draining" && facts.member !== member) submit(CompleteDrain.of(id, {}));
   const gone = !votes && !facts.learners.includes(member) && !facts.changing;
-  if (row.duty === "shutting-down" && gone) say(RecordNodeLeft.of(id, { member }));
+  if (row.duty === "shutting-down" && gone) submit(RecordNodeLeft.of(id, { member }));
 }
 
 /** What silence says, whatever the duty. Nothing is said of a node that nobody listens for yet. */
-function reportContact(row: NodeRow, facts: MembershipFacts, say: Say): void {
+function reportContact(row: NodeRow, facts: MembershipFacts, submit: Submit): void {
   const silence = row.member === facts.member ? 0 : facts.silenceMs.get(row.member);
   if (silence === undefined || !hasJoined(row)) return;
-  const contact = judgeSilence(silence);
+  const contact = classifySilence(silence);
   const softer = row.contact === "lost" && contact === "suspected";
-  if (contact !== row.contact && !softer) say(RecordContact.of(row.name, { contact }));
+  if (contact !== row.contact && !softer) submit(RecordContact.of(row.name, { contact }));
 }
 
-export function judgeSilence(silenceMs: number): Exclude<Contact, "unknown"> {
+export function classifySilence(silenceMs: number): Exclude<Contact, "unknown"> {
   if (silenceMs >= lostAfterMs) return "lost";
   return silenceMs >= suspectedAfterMs ? "suspected" : "reachable";
 }

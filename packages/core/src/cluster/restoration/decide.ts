@@ -59,7 +59,11 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   const things: ChangingThing[] = [];
   const facts: DomainEvent[] = [];
   for (const desired of command.things) {
-    const made = factsOf(registry, world, command.overrides === true ? { ...desired, ...positionOf(world, desired) } : desired);
+    const made = planRestoreEvents(
+      registry,
+      world,
+      command.overrides === true ? { ...desired, ...positionOf(world, desired) } : desired,
+    );
     if ("rejected" in made) return made;
     facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => featureLevelOf(world))));
     things.push(made.thing);
@@ -76,7 +80,7 @@ function positionOf(world: World, { noun, id }: Pick<ChangingThing, "noun" | "id
   return { version, index };
 }
 
-function factsOf(
+function planRestoreEvents(
   registry: Registry,
   world: World,
   { noun, id, version, ...desired }: DesiredThing,

@@ -12,7 +12,7 @@ export interface DesiredThing extends Omit<ChangingThing, "index"> {
 
 /** What is wanted of a thing has a field with the largest value that there is, and a little more. */
 const wantedBytesMax = jsonBytesMax + 4_096;
-const wantedLevelsMax = 66;
+const wantedDepthMax = 66;
 
 /** What the desired things of a part should have been; null for those that are. */
 export function desiredThingsFault(things: unknown): string | null {
@@ -33,7 +33,7 @@ function thingFault(thing: unknown): string | null {
   if (absent !== undefined && absent !== true) return "absent to be true, or not there";
   const unknown = Object.keys(more).find((field) => field !== "wanted");
   if (unknown !== undefined) return `no field ${unknown.slice(0, nounCharsMax)}`;
-  const fault = "wanted" in more ? jsonFault(more["wanted"], wantedBytesMax, wantedLevelsMax) : null;
+  const fault = "wanted" in more ? jsonFault(more["wanted"], wantedBytesMax, wantedDepthMax) : null;
   return fault === null ? null : `wanted as ${fault}`;
 }
 

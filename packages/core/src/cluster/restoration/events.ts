@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
-import { between, hex, Index, jsonOf, text } from "../../kernel/fields.ts";
+import { between, hex, Index, jsonSchema, text } from "../../kernel/fields.ts";
 
 /** More would not be brought into one cluster's memory: some 512 MiB of desired things. */
 export const restorePartsMax = 1_024;
@@ -56,7 +56,7 @@ export const RestorePartStaged = defineEvent({
   fields: {
     things: Schema.Array(Schema.Struct(changingThing)),
     // as deep as a desired thing, and a level more
-    events: Schema.Array(jsonOf(entryBytesMax, 67) as Schema.Codec<DomainEvent, unknown>),
+    events: Schema.Array(jsonSchema(entryBytesMax, 67) as Schema.Codec<DomainEvent, unknown>),
   },
 });
 

@@ -9,7 +9,7 @@ export const ReleaseId = Schema.String.check(
 );
 
 /** `release.json` of a bundle. */
-export const Release = Schema.Struct({
+export const AetherRelease = Schema.Struct({
   id: ReleaseId,
   version: ReleaseId,
   node: text(64),
@@ -18,12 +18,12 @@ export const Release = Schema.Struct({
   levels: Schema.Struct({ oldest: MemberId, newest: MemberId }),
   nodeOptions: Schema.Array(text(256)),
 }).annotate({ identifier: "Release" });
-export type Release = typeof Release.Type;
+export type AetherRelease = typeof AetherRelease.Type;
 
 /** Null when the text is no manifest. Fields of later releases are ignored. */
-export function parseRelease(json: string): Release | null {
+export function parseAetherRelease(json: string): AetherRelease | null {
   try {
-    return Schema.decodeUnknownSync(Release)(JSON.parse(json));
+    return Schema.decodeUnknownSync(AetherRelease)(JSON.parse(json));
   } catch {
     return null;
   }
@@ -36,9 +36,9 @@ export const FailedTrial = Schema.Struct({ id: ReleaseId, why: Schema.String, at
 
 /** `release` of GET /v1/member. */
 export const MemberRelease = Schema.Struct({
-  running: Release,
+  running: AetherRelease,
   /** All that it holds and could start. */
-  staged: Schema.Array(Release),
+  staged: Schema.Array(AetherRelease),
   previous: Schema.NullOr(ReleaseId),
   /** From an activation until the member has restarted for the last time. */
   upgrading: Schema.Boolean,

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { between, hex } from "../../kernel/fields.ts";
 import { consistency, RestartAnswer, wholeNumber } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { Release, ReleaseId } from "./release.ts";
+import { AetherRelease, ReleaseId } from "./release.ts";
 import { upgradeOf } from "./state.ts";
 import { bundlePartBytesMax, trialMs } from "./versions.ts";
 
@@ -44,7 +44,7 @@ export const upgradeRoutes = routeGroup("upgrades", "From one release to another
     summary: "Verify, unpack and test the bundle that this member has received",
     description: "Only for the release of the running upgrade.",
     payload: Schema.Struct({ id: ReleaseId, sha256: hex(64, 64) }),
-    success: Release,
+    success: AetherRelease,
   }),
   trial: route({
     method: "POST",

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { unannounced } from "./decide.ts";
-import { parseRelease } from "./release.ts";
+import { parseAetherRelease } from "./release.ts";
 import { upgradeOf } from "./state.ts";
-import { compareVersions, firstRelease, levelFault } from "./versions.ts";
+import { compareVersions, firstRelease, checkFeatureLevel } from "./versions.ts";
 
 const [from, to] = ["0.2.0+000000000000", "0.3.0+aaaaaaaaaaaa"];
 const start = { type: "StartUpgrade", id: "home", to, back: false };
@@ -47,12 +47,12 @@ describe("releases", () => {
 
   it("run the feature levels that they name", () => {
     const release = { ...firstRelease("linux-x64"), levels: { oldest: 2, newest: 3 } };
-    expect([1, 2, 3, 4].map((level) => levelFault(release, level) === null)).toEqual([false, true, true, false]);
+    expect([1, 2, 3, 4].map((level) => checkFeatureLevel(release, level) === null)).toEqual([false, true, true, false]);
   });
 
   it("may have fields of later versions, and no id that is a path", () => {
     const release = firstRelease("linux-x64");
-    expect(parseRelease(JSON.stringify({ ...release, later: 1 }))).toEqual(release);
-    expect(parseRelease(JSON.stringify({ ...release, id: "0.1.0/../../log" }))).toBeNull();
+    expect(parseAetherRelease(JSON.stringify({ ...release, later: 1 }))).toEqual(release);
+    expect(parseAetherRelease(JSON.stringify({ ...release, id: "0.1.0/../../log" }))).toBeNull();
   });
 });

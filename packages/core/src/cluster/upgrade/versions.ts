@@ -1,5 +1,5 @@
 /** How releases are named and ordered, and which clusters they can run. */
-import type { Release } from "./release.ts";
+import type { AetherRelease } from "./release.ts";
 
 export const releaseIdPattern = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[0-9A-Za-z.-]{1,40})?(?:\+[0-9a-f]{12})?$/;
 
@@ -13,7 +13,7 @@ export const trialMs = { min: 5_000, max: 86_400_000 } as const;
 /** It has no manifest, and no routes to be upgraded by. */
 export const firstReleaseId = "0.1.0";
 
-export const firstRelease = (platform: string): Release => ({
+export const firstRelease = (platform: string): AetherRelease => ({
   id: firstReleaseId,
   version: firstReleaseId,
   node: "",
@@ -26,14 +26,14 @@ export const versionOf = (id: string): string => id.split("+")[0] ?? id;
 
 /** Negative when `a` is the older one, by the precedence of Semantic Versioning 2.0.0 (section 11). Builds of one version are equal. */
 export function compareVersions(a: string, b: string): number {
-  const [one, other] = [partsOf(a), partsOf(b)];
+  const [one, other] = [parseVersion(a), parseVersion(b)];
   const numbers = compareParts(one.numbers, other.numbers);
   if (numbers !== 0) return numbers;
   if (one.pre.length === 0 || other.pre.length === 0) return other.pre.length - one.pre.length;
   return compareParts(one.pre, other.pre);
 }
 
-function partsOf(id: string): { readonly numbers: readonly string[]; readonly pre: readonly string[] } {
+function parseVersion(id: string): { readonly numbers: readonly string[]; readonly pre: readonly string[] } {
   const [, numbers = "", pre] = /^([^-]*)(?:-(.*))?$/s.exec(versionOf(id)) ?? [];
   return { numbers: numbers.split("."), pre: pre?.split(".") ?? [] };
 }
@@ -51,8 +51,8 @@ function compareParts(a: readonly string[], b: readonly string[]): number {
 }
 
 /** Why the release cannot run a cluster at this feature level; null when it can. */
-export function levelFault(
-  { version, levels }: Release,
+export function checkFeatureLevel(
+  { version, levels }: AetherRelease,
   level: number,
 ): { readonly message: string; readonly hint: string } | null {
   if (level > levels.newest) {

@@ -31,7 +31,7 @@ export function parseTomlText(given: string): TomlParsed {
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const { line, column } = error;
-    const cause = causeOf(text, text.split("\n")[line - 1] ?? "");
+    const cause = guessCause(text, text.split("\n")[line - 1] ?? "");
     if (cause !== undefined) return { fault: { line, column, ...cause } };
     // The parser's own message shows the lines around the fault: only its first line is used.
     const message = (error.message.split("\n")[0] ?? "").replace(/^Invalid TOML document: /, "not TOML: ");
@@ -74,7 +74,7 @@ const causes: readonly (readonly [sign: RegExp, message: string, expected: strin
 /** The signs take quadratic time, so longer lines get the parser's own message. */
 const explainedCharsMax = 2_000;
 
-function causeOf(text: string, line: string): Cause | undefined {
+function guessCause(text: string, line: string): Cause | undefined {
   if (/^\s*\{/.test(text)) return { message: "this is JSON", expected: 'TOML: name = "production" below [cluster]' };
   if (line.length > explainedCharsMax) return undefined;
   const bare = line.replace(pieces, (piece) => {

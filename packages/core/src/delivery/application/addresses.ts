@@ -3,7 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { anyHost, isHttp, type Route } from "../routing/spec.ts";
 
 /** The routes as they are reached through the first entrance that serves. None without one. */
-export function addressesOf(world: World, routes: readonly Route[]): readonly string[] {
+export function routeAddresses(world: World, routes: readonly Route[]): readonly string[] {
   const entrance = liveEntrances(world)
     .map((node) => world.get(entrances, node)?.row)
     .find((row) => row?.report?.state.phase === "serving");

@@ -9,7 +9,7 @@ import { services } from "./state.ts";
  * The service's name, if this workload is the release that DNS finds under it. DNS has no weights, so that is the stable release until
  * the candidate has all traffic, or in a rolling release half of it. It changes only with rows of the service and its deployments.
  */
-export function aliasOf(world: World, workload: string): string | undefined {
+export function findAlias(world: World, workload: string): string | undefined {
   const name = world.get(workloads, workload)?.row.spec.service;
   const service = name === undefined ? undefined : world.get(services, name);
   if (service === undefined) return undefined;

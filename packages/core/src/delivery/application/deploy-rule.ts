@@ -9,9 +9,9 @@ import { reject, type DecideContext, type Rejection } from "../../kernel/command
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { checkRouteOf, withCheckRoute } from "../release/check-route.ts";
+import { chooseCheckRoute, withCheckRoute } from "../release/check-route.ts";
 import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
-import type { DeclaredService, Release } from "../release/release.ts";
+import type { DeclaredService, ServiceRelease } from "../release/release.ts";
 import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
 import { routesRefusal } from "../routing/change.ts";
 import { pathFault } from "../routing/path.ts";
@@ -25,7 +25,7 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
 import { forgottenLeftovers } from "./history.ts";
-import { admitJobs, changesJobs, jobChangesOf, plannedJob } from "./job-changes.ts";
+import { admitJobs, changesJobs, planJobChanges, plannedJob } from "./job-changes.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { handoverHint, tlsWarnings } from "./route-advice.ts";
@@ -45,7 +45,7 @@ interface Change {
   readonly row: ServiceRow | undefined;
   readonly action: DeployPlan["services"][number]["action"];
   /** Under a new number, if the action is `release`. */
-  readonly release: Release;
+  readonly release: ServiceRelease;
   readonly rollout: Rollout;
 }
 
@@ -60,7 +60,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
 
   const members = world.by(services, "application", command.id);
   const open = members.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
-  const going = command.services.map((declared) => changeOf(world, declared, command.force, open));
+  const going = command.services.map((declared) => planChange(world, declared, command.force, open));
   const isOvertaken =
     open.length > 0 &&
     (going.some(({ action }) => action === "release" || action === "amend") || changesJobs(world, command, jobs));
@@ -70,7 +70,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
       `${open[0]?.id} is still ${open[0]?.row.state}`,
       "wait for it, or add --replace to roll it back and deploy this instead",
     );
-  const changes = isOvertaken ? command.services.map((declared) => changeOf(world, declared, command.force, [])) : going;
+  const changes = isOvertaken ? command.services.map((declared) => planChange(world, declared, command.force, [])) : going;
   for (const change of changes) {
     const refused =
       serviceRefusal(world, context, command, change) ??
@@ -87,7 +87,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const jobChanges =
     open.length > 0 && !isOvertaken
       ? jobs.map(({ name, spec }) => ({ planned: plannedJob(name, spec, "none", []), events: [] }))
-      : jobChangesOf(world, command, jobs, released, context.at);
+      : planJobChanges(world, command, jobs, released, context.at);
   const answer: DeployPlan = {
     services: changes.map(({ declared, row, action, release, rollout }) => ({
       name: declared.name,
@@ -106,7 +106,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const events = [
     ...replaced.flatMap((each) => abort(each, "replaced by a newer release")),
     ...changes.flatMap(({ declared, row }) => (row === undefined ? forgottenLeftovers(world, declared.name) : [])),
-    ...changes.flatMap((change) => eventsOf(command, change, changes)),
+    ...changes.flatMap((change) => planEvents(command, change, changes)),
     ...jobChanges.flatMap((change) => change.events),
   ];
   return { events: command.dryRun === true ? [] : events, answer };
@@ -127,20 +127,20 @@ const ofTenant = ({ content, ...rest }: DeclaredService, tenant: string): Declar
   content: { ...content, spec: { ...content.spec, tenant } },
 });
 
-function changeOf(world: World, declared: DeclaredService, force: boolean | undefined, open: readonly Deployment[]): Change {
+function planChange(world: World, declared: DeclaredService, force: boolean | undefined, open: readonly Deployment[]): Change {
   const { name, content, settings } = declared;
   const row = world.get(services, name)?.row;
   const stable = row?.stable ?? null;
   const own = open.find(({ id, row: { release } }) => id === deploymentId(name, release.number))?.row;
   const change = { declared, row, rollout: settings.rollout };
-  const comparedWith = ({ spec }: Release) => withCheckRoute(content, spec.template.checkRoute);
+  const comparedWith = ({ spec }: ServiceRelease) => withCheckRoute(content, spec.template.checkRoute);
   if (force !== true && own !== undefined && isSameContent(own.release, comparedWith(own.release)))
     return { ...change, action: "under-way", release: own.release, rollout: own.rollout };
   if (force !== true && stable !== null && runsTheSame(stable, comparedWith(stable))) {
     const action = own === undefined && isSameContent(stable, comparedWith(stable)) ? "none" : "amend";
     return { ...change, action, release: { ...comparedWith(stable), number: stable.number } };
   }
-  const checkRoute = featureLevelOf(world) < 6 ? undefined : checkRouteOf(content);
+  const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
   const release = numbered(world, name, withCheckRoute(content, checkRoute));
   // Steps need a second side that serves.
   const isAlone = stable === null || (stable.inPlace && content.inPlace);
@@ -150,7 +150,7 @@ function changeOf(world: World, declared: DeclaredService, force: boolean | unde
 const sizeOf = ({ row, declared, action }: Pick<Change, "row" | "declared" | "action">) =>
   sizeAfter(row, declared.settings, action === "release" ? "new" : action === "under-way" ? action : "none");
 
-function eventsOf(
+function planEvents(
   { id: application, tenant, stage }: Deploy,
   { declared, row, action, release, rollout }: Change,
   all: readonly Change[],
@@ -169,8 +169,12 @@ function eventsOf(
   return [...events, DeploymentRequested.of(deploymentId(name, release.number), { cause: "deploy", release, rollout, together })];
 }
 
-function changedFields(from: Release, to: Release): readonly string[] {
-  const flat = ({ number: _number, spec: { template, ...spec }, ...rest }: Release): Readonly<Record<string, unknown>> => ({
+function changedFields(from: ServiceRelease, to: ServiceRelease): readonly string[] {
+  const flat = ({
+    number: _number,
+    spec: { template, ...spec },
+    ...rest
+  }: ServiceRelease): Readonly<Record<string, unknown>> => ({
     ...template,
     ...spec,
     ...rest,
@@ -253,17 +257,17 @@ function serviceRefusal(
   if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
   const refusal =
     (row === undefined ? usedNameRefusal(world, context.actor, name) : null) ??
-    releaseRefusal(world, context, name, release, dryRun);
+    validateRelease(world, context, name, release, dryRun);
   const hint = refusal?.reason === "conflict" ? handoverHint(world, id, name, content.routes) : undefined;
   return refusal === null || hint === undefined ? refusal : reject("conflict", refusal.message, hint);
 }
 
 /** What `aether run` would refuse of its workload, and routes that another service has. */
-export const releaseRefusal = (
+export const validateRelease = (
   world: World,
   { actor }: DecideContext,
   service: string,
-  release: Release,
+  release: ServiceRelease,
   isDry = false,
 ): Rejection | null =>
   declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??

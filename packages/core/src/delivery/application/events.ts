@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { text } from "../../kernel/fields.ts";
-import { Release, Settings, Total } from "../release/release.ts";
+import { ServiceRelease, Settings, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 
 const first = { v: 1, level: 4 } as const;
@@ -13,7 +13,7 @@ const Sizing = Schema.Struct({ ...size, settings: Settings });
 export type Sizing = typeof Sizing.Type;
 
 /** A service in a backup. */
-export const Desired = Schema.Struct({ ...declaration, ...size, release: Schema.NullOr(Release) });
+export const Desired = Schema.Struct({ ...declaration, ...size, release: Schema.NullOr(ServiceRelease) });
 export type Desired = typeof Desired.Type;
 
 export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
@@ -24,7 +24,7 @@ export const ServiceScaled = defineEvent({
   fields: { ...size, cause: text(300), before: Schema.optionalKey(Sizing) },
 });
 /** It is the stable release from now on. With the number of the stable one, it amends that. */
-export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: Release } });
+export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: ServiceRelease } });
 /** `interrupts` (level 6): a deployment under way is rolled back, also if the release is the stable one. */
 export const ServiceRestored = defineEvent({
   ...first,

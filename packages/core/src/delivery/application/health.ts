@@ -3,7 +3,7 @@ import type { DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, type Placement } from "../../workloads/placement/state.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
-import { summaryOf } from "../../workloads/scheduler/show.ts";
+import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Side } from "./sides.ts";
 
@@ -35,7 +35,7 @@ export interface Deadline {
 }
 
 /** For a candidate that has traffic. The time of one evaluation lets a killed instance come back. */
-export function outageOf({ ready, size, placements }: Side, row: DeploymentRow): Deadline | undefined {
+export function outageDeadline({ ready, size, placements }: Side, row: DeploymentRow): Deadline | undefined {
   if (ready.length > 0 || size === 0 || row.split === null) return undefined;
   const at = Math.max(row.stage?.since ?? row.since, ...placements.map((each) => each.row.since)) + row.rollout.evaluateMs;
   const last = placements.find((each) => isActive(each.row));
@@ -43,14 +43,14 @@ export function outageOf({ ready, size, placements }: Side, row: DeploymentRow):
 }
 
 /** For an instance that fails its readiness check. No restart will tell against it, so it has the time of a start to come back. */
-export function unreadyOf({ placements }: Side, { rollout }: DeploymentRow): Deadline | undefined {
+export function unreadyDeadline({ placements }: Side, { rollout }: DeploymentRow): Deadline | undefined {
   const [first] = placements.filter(({ row }) => isActive(row) && isUnready(row)).toSorted((a, b) => a.at - b.at);
   const reason = (one: Placement): string => `${nameOf(one)} was not ready for ${rollout.startMs / 1_000} s: ${lastWord(one)}`;
   return first && { at: first.at + rollout.startMs, reason: () => reason(first) };
 }
 
 /** While it prepares a step. */
-export function deadlineOf(world: World, side: Side, row: DeploymentRow, now: number): Deadline {
+export function preparationDeadline(world: World, side: Side, row: DeploymentRow, now: number): Deadline {
   const { startMs, deadlineMs } = row.rollout;
   const late = side.placements
     .filter((each) => isActive(each.row) && !isReady(world, each))
@@ -70,22 +70,22 @@ export const provenAt = ({ ready, size }: Side, row: DeploymentRow): number =>
   ready.length < size ? Infinity : Math.max(0, ...ready.map(({ at }) => at + row.rollout.healthyMs));
 
 export function preparationText(world: World, side: Side, now: number): string {
-  const why = hindranceOf(world, side, now);
+  const why = findBlocker(world, side, now);
   return `${side.ready.length} of ${side.size} ready${why === undefined ? "" : `; ${why}`}`;
 }
 
 /** What keeps an instance from being placed or from becoming ready. */
-export function hindranceOf(world: World, { workload, placements }: Side, now: number): string | undefined {
+export function findBlocker(world: World, { workload, placements }: Side, now: number): string | undefined {
   const stored = world.get(workloads, workload);
   const waiting =
     stored &&
-    summaryOf(world, stored, now)
+    summariseWorkload(world, stored, now)
       .waiting?.reasons.map(({ text }) => text)
       .join("; ");
-  const troubled = placements.find(
+  const unhealthy = placements.find(
     (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
   );
-  return waiting === undefined ? troubled && `${nameOf(troubled)}: ${lastWord(troubled)}` : `it waits for a node: ${waiting}`;
+  return waiting === undefined ? unhealthy && `${nameOf(unhealthy)}: ${lastWord(unhealthy)}` : `it waits for a node: ${waiting}`;
 }
 
 const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;

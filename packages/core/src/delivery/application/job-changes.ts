@@ -15,7 +15,7 @@ import { eventsTo } from "../../workloads/workload/restore.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { DeployApplication } from "./commands.ts";
-import { allJobsOf, isBusy, jobsOf, releaseJob } from "./jobs.ts";
+import { allJobsOf, isBusy, jobsOf, activateStagedJob } from "./jobs.ts";
 import type { JobPlanned } from "./shapes.ts";
 import { services, type Service } from "./state.ts";
 
@@ -65,7 +65,7 @@ export interface JobChange {
 }
 
 /** `released`: the deployment of each service that gets one, all requested `at` this time. */
-export function jobChangesOf(
+export function planJobChanges(
   world: World,
   { id: application, tenant, services: declared }: Deploy,
   jobs: readonly DeclaredJob[],
@@ -106,9 +106,9 @@ export const plannedJob = (
   ids: readonly string[],
 ): JobPlanned => ({ name, action, schedule: schedule?.cron ?? null, before, deployments: ids });
 
-function staging(world: World, job: Workload, staged: Parameters<typeof releaseJob>[1]): readonly DomainEvent[] {
+function staging(world: World, job: Workload, staged: Parameters<typeof activateStagedJob>[1]): readonly DomainEvent[] {
   const waits = staged.deployments.length > 0 || (staged.spec?.before !== undefined && isBusy(world, job));
-  return waits ? [WorkloadStaged.of(job.id, { staged })] : releaseJob(job, staged);
+  return waits ? [WorkloadStaged.of(job.id, { staged })] : activateStagedJob(job, staged);
 }
 
 /** The scheduled jobs that the service's stable release has changed or removed go back with `deployment`. No job runs before it. */

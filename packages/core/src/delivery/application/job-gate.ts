@@ -7,7 +7,7 @@ import { serviceOf } from "../release/release.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { showWorkload } from "../../workloads/scheduler/show.ts";
 import type { Staged } from "../../workloads/workload/events.ts";
-import { hasBegun, holdsBack, isBusy, isTakenBack, jobsOf, releaseJob } from "./jobs.ts";
+import { hasBegun, holdsBack, isBusy, isTakenBack, jobsOf, activateStagedJob } from "./jobs.ts";
 import { services, type Service } from "./state.ts";
 
 export type JobGate =
@@ -16,7 +16,7 @@ export type JobGate =
   | { readonly waitsFor: string; readonly events?: readonly DomainEvent[]; readonly until?: number };
 
 /** Undefined: the deployment may begin. */
-export function jobGateOf(world: World, service: Service, deployment: Deployment, now: number): JobGate | undefined {
+export function findJobGate(world: World, service: Service, deployment: Deployment, now: number): JobGate | undefined {
   const { requestedAt, together } = deployment.row;
   const jobs = jobsOf(world, service.row)
     .flatMap((job) => {
@@ -48,7 +48,7 @@ function startGate(world: World, job: Workload, staged: Staged, siblings: readon
     return isNeeded && !["holding", "draining", "completed"].includes(phaseOf(row));
   });
   return awaited === undefined
-    ? { waitsFor: `job ${job.id}`, events: releaseJob(job, staged) }
+    ? { waitsFor: `job ${job.id}`, events: activateStagedJob(job, staged) }
     : { waitsFor: `${awaited.id}, which job ${job.id} uses` };
 }
 

@@ -47,8 +47,8 @@ export const hasBegun = (world: World, { id, row }: Workload): boolean =>
 /** Its deployments wait until it has run. */
 export const holdsBack = ({ spec, deployments: ids }: Staged): boolean => spec?.before !== undefined && ids.length > 0;
 
-/** What follows for the jobs from the state of the services. A job that holds a release back is started by `jobGateOf`. */
-export function jobEventsOf(world: World, owner: Application): readonly DomainEvent[] {
+/** What follows for the jobs from the state of the services. A job that holds a release back is started by `findJobGate`. */
+export function planJobEvents(world: World, owner: Application): readonly DomainEvent[] {
   const jobs = allJobsOf(world, owner);
   if (jobs.length === 0) return [];
   if (world.by(services, "application", owner.application).every(({ row }) => row.removing))
@@ -65,7 +65,7 @@ function settled(world: World, job: Workload): readonly DomainEvent[] {
   if (states.length < staged.deployments.length || states.some(isTakenBack) || job.row.wanted === "purged")
     return [WorkloadStaged.of(job.id, { staged: null })];
   const isStable = states.every((state) => state === "draining" || state === "completed");
-  return isStable && !(staged.spec?.before !== undefined && isBusy(world, job)) ? releaseJob(job, staged) : [];
+  return isStable && !(staged.spec?.before !== undefined && isBusy(world, job)) ? activateStagedJob(job, staged) : [];
 }
 
 /** Its release was cancelled before it began. One that has begun runs to its end: half a migration is worse than a whole one. */
@@ -77,7 +77,7 @@ function isLeftOver(world: World, job: Workload): boolean {
 }
 
 /** Makes the staged spec the job's own. In one entry with the start, so that no new leader starts it again. */
-export function releaseJob({ id, row }: Workload, staged: Staged): readonly DomainEvent[] {
+export function activateStagedJob({ id, row }: Workload, staged: Staged): readonly DomainEvent[] {
   const { spec, deployments: ids, at, position } = staged;
   const previous = ids.length > 0 && row.wanted === "running" && row.spec.schedule !== undefined ? row.spec : null;
   const noted = WorkloadReleased.of(id, { deployments: ids, at, position, previous });

@@ -8,24 +8,24 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { deploymentId, workloadName, type Content, type Release } from "../release/release.ts";
+import { deploymentId, workloadName, type Content, type ServiceRelease } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
 import { removeRouting, setRouting } from "../routing/change.ts";
-import { drainedOf } from "../routing/confirmation.ts";
+import { filterDrained } from "../routing/confirmation.ts";
 import type { Routing } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
-import { planOf } from "../../workloads/scheduler/plan.ts";
+import { planWorkload } from "../../workloads/scheduler/plan.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
 import { forgottenAtRemoval, forgottenSurplus } from "./history.ts";
-import { jobGateOf } from "./job-gate.ts";
-import { jobEventsOf } from "./jobs.ts";
-import { progressOf } from "./progress.ts";
+import { findJobGate } from "./job-gate.ts";
+import { planJobEvents } from "./jobs.ts";
+import { advanceDeployment } from "./progress.ts";
 import { sizeReturned } from "./resizing.ts";
-import { sidesOf } from "./sides.ts";
+import { computeSides } from "./sides.ts";
 import { services, type Service } from "./state.ts";
-import { routingOf } from "./traffic-plan.ts";
-import { hasOnly, workloadEventsOf } from "./workload-plan.ts";
+import { planRouting } from "./traffic-plan.ts";
+import { hasOnly, planWorkloadEvents } from "./workload-plan.ts";
 
 export interface ServicePlan {
   readonly events: readonly DomainEvent[];
@@ -42,27 +42,27 @@ export function planService(world: World, service: Service, now: number): Servic
     if (at > now) againAt = Math.min(againAt, at);
     return at <= now;
   };
-  const sides = sidesOf(world, service);
+  const sides = computeSides(world, service);
   const { deployment } = sides;
   const afterDrain = sides.running.flatMap(({ workload: name }) => {
     const workload = world.get(workloads, name);
-    const plan = workload?.row.spec.service === service.id ? planOf(world, workload, now) : undefined;
+    const plan = workload?.row.spec.service === service.id ? planWorkload(world, workload, now) : undefined;
     isDue(plan?.againAt ?? Infinity);
     return plan?.afterDrain ?? [];
   });
   const leaving = afterDrain.map(({ id }) => id);
-  const drained = drainedOf(world, service.id, leaving);
+  const drained = filterDrained(world, service.id, leaving);
   const takeDowns = afterDrain.filter(({ id }) => drained.includes(id));
-  const { events: routed, fault: routesFault } = routingEventsOf(world, service, routingOf(world, service, sides, leaving));
+  const { events: routed, fault: routesFault } = planRoutingEvents(world, service, planRouting(world, service, sides, leaving));
   const next =
     deployment === undefined
       ? betweenDeployments(world, service, now, isDue)
-      : progressOf({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
-  const sized = [...sizeReturned(world, service), ...workloadEventsOf(world, service, sides.running)];
-  return { events: [...routed, ...takeDowns, ...sized, ...jobEventsOf(world, service.row), ...next], againAt };
+      : advanceDeployment({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
+  const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running)];
+  return { events: [...routed, ...takeDowns, ...sized, ...planJobEvents(world, service.row), ...next], againAt };
 }
 
-function routingEventsOf(
+function planRoutingEvents(
   world: World,
   service: Service,
   wanted: Routing,
@@ -72,7 +72,7 @@ function routingEventsOf(
     const ids = world
       .by(workloads, "service", service.id)
       .flatMap(({ id }) => world.by(placements, "workload", id).map((each) => each.id));
-    return { events: drainedOf(world, service.id, ids).length === ids.length ? removeRouting(world, service.id) : [] };
+    return { events: filterDrained(world, service.id, ids).length === ids.length ? removeRouting(world, service.id) : [] };
   }
   const set = setRouting(world, service.id, wanted);
   if (!("rejected" in set)) return set;
@@ -92,7 +92,7 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
           reason: row.removing ? "the service is being removed" : "a backup was restored",
         }),
       ];
-    const gate = jobGateOf(world, service, queued, now);
+    const gate = findJobGate(world, service, queued, now);
     if (gate !== undefined && "failure" in gate) return [advance(queued, "cancelled", "cancelled", { reason: gate.failure })];
     isDue(gate?.until ?? Infinity);
     if (gate !== undefined) return gate.events ?? [];
@@ -111,7 +111,7 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
 }
 
 /** The service's next release. Numbers whose name is taken are skipped. */
-export function numbered(world: World, service: string, content: Content): Release {
+export function numbered(world: World, service: string, content: Content): ServiceRelease {
   const row = world.get(services, service)?.row;
   // A new service does not go on from the history of a removed one.
   const newest = row && deploymentsOf(world, service)[0]?.row.release;

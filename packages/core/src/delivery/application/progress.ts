@@ -7,7 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { ServiceReleased } from "./events.ts";
-import { brokenBy, deadlineOf, outageOf, provenAt, unreadyOf } from "./health.ts";
+import { brokenBy, preparationDeadline, outageDeadline, provenAt, unreadyDeadline } from "./health.ts";
 import type { Side, Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { hasOnly } from "./workload-plan.ts";
@@ -31,7 +31,7 @@ export interface Situation {
 
 type Next = readonly DomainEvent[] | undefined;
 
-export function progressOf(s: Situation): readonly DomainEvent[] {
+export function advanceDeployment(s: Situation): readonly DomainEvent[] {
   const { state } = s.deployment.row;
   const { candidate } = s.sides;
   if (state === "draining")
@@ -41,7 +41,7 @@ export function progressOf(s: Situation): readonly DomainEvent[] {
 }
 
 /** From here on there is no way back. */
-export const release = (
+export const promoteCandidate = (
   service: string,
   deployment: Deployment,
   trigger: "hold-elapsed" | "completed-by-request",
@@ -59,7 +59,7 @@ function failure({ world, service, sides, deployment, routesFault, isDue }: Situ
       ? "a backup was restored"
       : takenAlongReason(lost);
   if (called !== undefined) return [advance(deployment, "rollback-requested", "rolling-back", { reason: called })];
-  const outage = sides.stable === undefined ? undefined : (outageOf(candidate, row) ?? unreadyOf(candidate, row));
+  const outage = sides.stable === undefined ? undefined : (outageDeadline(candidate, row) ?? unreadyDeadline(candidate, row));
   const reason =
     routesFault ?? brokenBy(candidate, row) ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
   return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
@@ -74,7 +74,7 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
       const reason = `a person must approve ${percentText(split)}`;
       return [advance(deployment, "candidate-ready", "waiting", { waitsFor: "gate", reason })];
     }
-    const { at, reason } = deadlineOf(world, candidate, row, now);
+    const { at, reason } = preparationDeadline(world, candidate, row, now);
     return isDue(at) ? [advance(deployment, "deadline-passed", "rolling-back", { reason: reason() })] : undefined;
   },
 
@@ -104,13 +104,13 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
 
   holding({ world, service, sides, deployment, isDue }, candidate) {
     const { ready, size } = candidate;
-    if (sides.stable !== undefined && unreadyOf(candidate, deployment.row) !== undefined) return undefined;
+    if (sides.stable !== undefined && unreadyDeadline(candidate, deployment.row) !== undefined) return undefined;
     const { stage, since, rollout } = deployment.row;
     const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
     // Services that are released together keep their way back until all have come this far.
     const waits = siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
     return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs)
-      ? release(service.id, deployment, "hold-elapsed")
+      ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;
   },
 

@@ -7,7 +7,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
-import { runsTheSame, type Release } from "../release/release.ts";
+import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { level6RouteKeys } from "../routing/features.ts";
 import { level6Keys } from "../../workloads/spec/level6.ts";
@@ -19,7 +19,7 @@ import { services, type ServiceRow } from "./state.ts";
 /** `removing` is wanted, too: a new cluster must not bring such a service back. */
 type Wanted = Desired & { readonly removing?: true };
 
-function wantedOf(row: ServiceRow): Wanted {
+function toDesiredState(row: ServiceRow): Wanted {
   const { application, tenant, stage, stable, restored, removing } = row;
   return { application, tenant, stage, ...stableSizing(row), release: restored ?? stable, ...(removing && { removing }) };
 }
@@ -37,7 +37,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   folder: "applications",
   v: 1,
   upcast: {},
-  wanted: wantedOf,
+  wanted: toDesiredState,
   observed: ({ stable, previous, restored, scaled, before, total, floor, settings }) => ({
     previous,
     scaled,
@@ -63,7 +63,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
       if (now !== undefined && now.tenant !== desired.tenant) return "its tenant cannot change";
       const open = world !== undefined && desired.release !== null ? underWay(world, id) : undefined;
       const interrupts = open !== undefined && world !== undefined && featureLevelOf(world) >= 6;
-      if (now !== undefined && !interrupts && isSameJson(unnumbered(wantedOf(now)), unnumbered(desired)))
+      if (now !== undefined && !interrupts && isSameJson(unnumbered(toDesiredState(now)), unnumbered(desired)))
         return open === undefined ? [] : `${open} goes on below feature level 6; to end it: aether deploy rollback ${open}`;
       const fault =
         stepsFault(desired.settings.rollout.steps) ?? (desired.release && specFaults(desired.release.spec)[0]?.message);
@@ -77,7 +77,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   },
 };
 
-const releaseName = ({ version, number }: Release): string => version || `release ${number}`;
+const releaseName = ({ version, number }: ServiceRelease): string => version || `release ${number}`;
 
 /** What is still to happen to running services after a restore is applied: a rollback, a deployment, or both. */
 export function restoreDeployments(world: World, things: readonly PlannedThing[]) {

@@ -1,7 +1,7 @@
 /** The routes of applications and deployments. */
 import * as Schema from "effect/Schema";
 import * as steering from "../deployment/commands.ts";
-import { Judgement } from "../deployment/judge.ts";
+import { Judgement } from "../deployment/canary-analysis.ts";
 import { deployments } from "../deployment/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { usersOf } from "../../workloads/artifact/state.ts";
+import { findUsers } from "../../workloads/artifact/state.ts";
 import type { Settings } from "../release/release.ts";
 import { releaseOf, rolloutOf } from "../release/testing/releases.ts";
 import { policyDefaults, type ScalingPolicy } from "../scaling/policy.ts";
@@ -45,5 +45,5 @@ it("a service keeps its model from being deleted", () => {
   const scaling = { ...policyDefaults, min: 1, max: 2, model: { digest, name: "load.onnx" } };
   const settings = { instances: 1, minAvailable: null, rollout: rolloutOf(), scaling };
   bench.world.apply([ServiceDeclared.of("web", { application: "shop", tenant: null, stage: null, settings })]);
-  expect(usersOf(bench.world, digest)).toEqual(["web"]);
+  expect(findUsers(bench.world, digest)).toEqual(["web"]);
 });

@@ -4,13 +4,13 @@ import { deploymentsOf } from "../deployment/state.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { deploymentId, runsTheSame, type Release } from "../release/release.ts";
+import { deploymentId, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
 import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import * as commands from "./commands.ts";
-import { releaseRefusal } from "./deploy-rule.ts";
+import { validateRelease } from "./deploy-rule.ts";
 import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
 import { isOwn } from "./history.ts";
 import { revertJobs } from "./job-changes.ts";
@@ -62,7 +62,7 @@ export const serviceRules = [
       const deployment = deploymentId(id, release.number);
       const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
       const jobs =
-        releaseRefusal(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
+        validateRelease(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
       return "rejected" in jobs
         ? jobs
         : { events: [DeploymentRequested.of(deployment, request), ...jobs], answer: { deployment } };
@@ -80,11 +80,12 @@ export const serviceRules = [
 ];
 
 /** Only one that has completed. After a restore into a new cluster no deployment is on record. */
-function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: number | undefined): Release | null {
+function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: number | undefined): ServiceRelease | null {
   const { stable, previous } = service.row;
   const all = deploymentsOf(world, service.id).flatMap((each) => (isOwn(service, each) ? [each.row] : []));
   // A restored service's history may go on after the backup.
-  const isWanted = ({ number }: Release): boolean => (to === undefined ? number < (stable?.number ?? Infinity) : number === to);
+  const isWanted = ({ number }: ServiceRelease): boolean =>
+    to === undefined ? number < (stable?.number ?? Infinity) : number === to;
   const hasFailed = all.some(({ release, state }) => release.number === previous?.number && state === "failed");
   const completed = all.filter(({ state }) => state === "completed").map(({ release }) => release);
   return [...(previous === null || hasFailed ? [] : [previous]), ...completed].find(isWanted) ?? null;

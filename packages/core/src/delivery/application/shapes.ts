@@ -1,7 +1,7 @@
 /** What the API says of applications and deployments. */
 import * as Schema from "effect/Schema";
 import { Cause } from "../deployment/events.ts";
-import { Judgement } from "../deployment/judge.ts";
+import { Judgement } from "../deployment/canary-analysis.ts";
 import { states, waitReasons } from "../deployment/transitions.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Rollout, Step, Strategy } from "../release/rollout.ts";

@@ -4,20 +4,20 @@ import { allows } from "../deployment/transitions.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
-import { addressesOf } from "./addresses.ts";
-import { deadlineOf, hindranceOf, preparationText } from "./health.ts";
-import { summaryOf } from "../../workloads/scheduler/show.ts";
+import { routeAddresses } from "./addresses.ts";
+import { preparationDeadline, findBlocker, preparationText } from "./health.ts";
+import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
-import { jobGateOf } from "./job-gate.ts";
+import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
-import { sidesOf, type Side, type Sides } from "./sides.ts";
+import { computeSides, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { stageEnd } from "./verdict-rules.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous, removing } = service.row;
-  const sides = sidesOf(world, service);
+  const sides = computeSides(world, service);
   const [newest] = deploymentsOf(world, service.id);
   const short = sides.running.find(({ ready, size }) => ready.length < size);
   const routes = sides.running[0]?.release.routes ?? [];
@@ -46,7 +46,7 @@ export function showService(world: World, service: Service, now: number): Servic
     scaled,
     trouble: short === undefined ? null : preparationText(world, short, now),
     routes,
-    addresses: addressesOf(world, routes),
+    addresses: routeAddresses(world, routes),
     sides: sides.running.map((side) => showSide(side, sides)),
     ...(jobs.length > 0 && { jobs }),
     deployment: newest === undefined ? null : summarise(service, newest),
@@ -54,7 +54,7 @@ export function showService(world: World, service: Service, now: number): Servic
 }
 
 function showJob(world: World, job: Workload, now: number): JobShown {
-  const { name, state, outcome, nextRunAt, overdueSince = null } = summaryOf(world, job, now);
+  const { name, state, outcome, nextRunAt, overdueSince = null } = summariseWorkload(world, job, now);
   const { schedule, before = [] } = job.row.spec;
   const changesWith = job.row.staged?.deployments ?? [];
   return { name, schedule: schedule?.cron ?? null, before, state, outcome, nextRunAt, overdueSince, changesWith };
@@ -89,10 +89,10 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
 
 export function showDeployment(world: World, service: Service, deployment: Deployment, now: number): DeploymentShown {
   const { state, timeline } = deployment.row;
-  const sides = sidesOf(world, service);
+  const sides = computeSides(world, service);
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
-  const gate = state === "queued" ? jobGateOf(world, service, deployment, now) : undefined;
-  const isHindered = state === "preparing" && candidate !== undefined && hindranceOf(world, candidate, now) !== undefined;
+  const gate = state === "queued" ? findJobGate(world, service, deployment, now) : undefined;
+  const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
   return {
     ...summarise(service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
@@ -100,7 +100,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
-    rollsBackAt: isHindered ? deadlineOf(world, candidate, deployment.row, now).at : null,
+    rollsBackAt: isHindered ? preparationDeadline(world, candidate, deployment.row, now).at : null,
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
   };

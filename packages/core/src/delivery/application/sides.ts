@@ -3,14 +3,14 @@ import { activeOf, stepOf, type Deployment, type DeploymentRow } from "../deploy
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
-import { workloadName, type Release } from "../release/release.ts";
+import { workloadName, type ServiceRelease } from "../release/release.ts";
 import { instancesFor, whole } from "../release/rollout.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import type { Service } from "./state.ts";
 
 export interface Side {
-  readonly release: Release;
+  readonly release: ServiceRelease;
   readonly workload: string;
   /** It is to have the slots below this. */
   readonly size: number;
@@ -31,15 +31,15 @@ export interface Sides {
   readonly split: number | null;
 }
 
-export function sidesOf(world: World, service: Service): Sides {
+export function computeSides(world: World, service: Service): Sides {
   const { total, stable: release, removing, before } = service.row;
   const deployment = activeOf(world, service.id);
   const row = deployment?.row.state === "draining" ? undefined : deployment?.row;
   const kept = before?.total ?? total;
-  const stable = release === null ? undefined : sideOf(world, service.id, release, stableSize(kept, row));
+  const stable = release === null ? undefined : computeSide(world, service.id, release, stableSize(kept, row));
   // In place, the surplus must outlast a release that fails.
   const size = release?.inPlace === true && row?.release.inPlace === true ? Math.max(total, kept) : total;
-  const candidate = row && sideOf(world, service.id, row.release, instancesFor(size, stepOf(row).size));
+  const candidate = row && computeSide(world, service.id, row.release, instancesFor(size, stepOf(row).size));
   const only = (side: Side | undefined): Sides => ({
     deployment,
     stable,
@@ -84,7 +84,7 @@ function stableSize(total: number, row: DeploymentRow | undefined): number {
   return Math.min(total, Math.max(1, instancesFor(total, whole - (row.confirmed ?? 0))));
 }
 
-function sideOf(world: World, service: string, release: Release, size: number): Side {
+function computeSide(world: World, service: string, release: ServiceRelease, size: number): Side {
   const workload = workloadName(service, release);
   const owner = world.get(workloads, workload)?.row;
   if (owner?.spec.service !== service) return { release, workload, size, placements: [], ready: [] };

@@ -2,16 +2,16 @@
 import { foreignEvent, type EventContext, type Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import { floorOf, runsTheSame, type Release } from "../release/release.ts";
+import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import type { Desired, ServiceEvent, Sizing } from "./events.ts";
 
 export interface ServiceRow extends Omit<Desired, "release"> {
   /** Null until the first deployment has completed. */
-  readonly stable: Release | null;
-  readonly previous: Release | null;
+  readonly stable: ServiceRelease | null;
+  readonly previous: ServiceRelease | null;
   /** What a restore has brought, until its deployment is requested. */
-  readonly restored: Release | null;
+  readonly restored: ServiceRelease | null;
   /** The last change of the total or the floor. */
   readonly scaled: { readonly at: number; readonly by: string; readonly cause: string } | null;
   /** The stable release's, while a candidate has other numbers. */

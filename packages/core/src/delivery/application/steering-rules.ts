@@ -8,7 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import { percentText } from "../release/rollout.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { release } from "./progress.ts";
+import { promoteCandidate } from "./progress.ts";
 import { visibleService } from "./state.ts";
 
 export const noDeployment = (id: string): Rejection =>
@@ -60,7 +60,9 @@ export const steeringRules = [
       const { id, row } = deployment;
       if (row.state === "draining" || row.state === "completed") return nothing;
       if (phaseOf(row) === "holding")
-        return { events: release(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)) };
+        return {
+          events: promoteCandidate(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)),
+        };
       if (!allows(row.state, "promoted")) return illegal(deployment, "completed");
       const hint = `first give it all requests: aether app promote ${id} --full`;
       return reject("illegal_transition", `${id} has only ${percentText(row.confirmed ?? 0)} of the traffic`, hint);

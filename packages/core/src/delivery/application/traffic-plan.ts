@@ -13,7 +13,7 @@ import type { Service } from "./state.ts";
 export const sideHeader = "x-aether-side";
 
 /** `leaving`: placements that are to be drained although they are ready. */
-export function routingOf(
+export function planRouting(
   world: World,
   { id, row }: Service,
   { deployment, stable, running, split }: Sides,

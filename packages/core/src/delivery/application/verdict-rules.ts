@@ -2,7 +2,7 @@
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
-import { judge, type Judgement, type Limits } from "../deployment/judge.ts";
+import { evaluateCandidate, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
 import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { whole } from "../release/rollout.ts";
@@ -21,7 +21,7 @@ export const verdictRules = [
     const deployment = world.get(deployments, id);
     const stage = deployment?.row.stage;
     if (deployment === undefined || stage?.id !== measured) return { events: [] };
-    const judgement = judge(stable, candidate, limitsOf(deployment.row, at));
+    const judgement = evaluateCandidate(stable, candidate, evaluationLimits(deployment.row, at));
     const next = consequence(deployment, stage, judgement, at);
     const isNews = next !== undefined || judgement.verdict !== stage.judged?.verdict;
     return { events: [...(isNews ? [DeploymentJudged.of(id, judgement)] : []), ...(next === undefined ? [] : [next])] };
@@ -34,7 +34,7 @@ const belowLevel6 = ({ entrance, sides }: TrafficReading): TrafficReading => ({
 });
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
-export function limitsOf({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {
+export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {
   const awaitsNone = release.routes.length === 0 || split === whole || (split === 0 && rollout.matches.length === 0);
   return { ...rollout, ...(awaitsNone && { minRequests: 0 }), split, elapsedMs: now - (stage?.since ?? 0) };
 }

@@ -4,8 +4,8 @@ import type { World } from "../../kernel/world.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
 import type { Content } from "../release/release.ts";
-import { drainedOf } from "../routing/confirmation.ts";
-import { presenceOf } from "../../workloads/scheduler/eligibility.ts";
+import { filterDrained } from "../routing/confirmation.ts";
+import { placementPresence } from "../../workloads/scheduler/eligibility.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -21,7 +21,7 @@ const removedKept = 5;
 
 export const specFor = (service: string, { spec }: Content, replicas: number): WorkloadSpec => ({ ...spec, replicas, service });
 
-export function workloadEventsOf(world: World, service: Service, running: readonly Side[]): readonly DomainEvent[] {
+export function planWorkloadEvents(world: World, service: Service, running: readonly Side[]): readonly DomainEvent[] {
   const retired = retiredOf(world, service.id, running);
   const removals = retired.flatMap(({ id, row }) =>
     isRemoved(row.wanted) || undrained(world, service.id, activeOf(world, id)).length > 0 ? [] : [WorkloadRemoved.of(id, {})],
@@ -39,7 +39,9 @@ export const hasOnly = (world: World, service: string, running: readonly Side[])
   retiredOf(world, service, running).every(
     ({ id, row }) =>
       isRemoved(row.wanted) &&
-      world.by(placements, "workload", id).every((each) => each.row.ended !== null || presenceOf(world, each.row) !== "present"),
+      world
+        .by(placements, "workload", id)
+        .every((each) => each.row.ended !== null || placementPresence(world, each.row) !== "present"),
   );
 
 const retiredOf = (world: World, service: string, running: readonly Side[]): readonly Workload[] =>
@@ -63,7 +65,7 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
 
   const serials = new Map(newestReady(world, active, size).map((each) => [each.row.slot, each.row.serial]));
   const replaced = active.filter((each) => each.row.serial < (serials.get(each.row.slot) ?? 0));
-  const stops = drainedOf(
+  const stops = filterDrained(
     world,
     service,
     replaced.map(({ id }) => id),
@@ -76,7 +78,7 @@ const activeOf = (world: World, workload: string): readonly Placement[] =>
 
 function undrained(world: World, service: string, all: readonly Placement[]): readonly Placement[] {
   const drained = new Set(
-    drainedOf(
+    filterDrained(
       world,
       service,
       all.map(({ id }) => id),

@@ -5,7 +5,7 @@ import { servicesMax } from "../deployment/events.ts";
 import { jobsMax } from "../release/job.ts";
 import type { Strategy } from "../release/rollout.ts";
 import { routeText } from "../routing/spec.ts";
-import { WorkloadReader, type Surroundings } from "../../workloads/file/reader.ts";
+import { WorkloadReader, type FileEnvironment } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
 import { readJobs, type ParsedJob } from "./job.ts";
 import { translate } from "./original-form.ts";
@@ -32,7 +32,7 @@ export interface Choices {
 type Parsed = { readonly ok: Blueprint } | { readonly errors: readonly ConfigError[] };
 
 /** An error's `expected` is its remedy. */
-export function parseBlueprint(text: string, around: Surroundings, { stage, strategy }: Choices = {}): Parsed {
+export function parseBlueprint(text: string, around: FileEnvironment, { stage, strategy }: Choices = {}): Parsed {
   const parsed = parseTomlFile(text, remedies('name = "shop"'));
   if ("error" in parsed) return { errors: [parsed.error] };
   const { tree: written, positions } = parsed;
@@ -42,7 +42,7 @@ export function parseBlueprint(text: string, around: Surroundings, { stage, stra
   const blueprint = readBlueprint(reader, staged.tree, around, strategy, translated.slices);
 
   /** A service's variable may be the application's, and any key may be the stage's. */
-  const placeOf = (path: Path): Path => {
+  const locateKey = (path: Path): Path => {
     const isListed = path[0] === "services" || path[0] === "jobs";
     const paths = isListed && path[2] === "environment" ? [path, path.slice(2)] : [path];
     const places = paths.flatMap((each) => [
@@ -54,7 +54,7 @@ export function parseBlueprint(text: string, around: Surroundings, { stage, stra
   const faults = [
     ...translated.faults,
     ...staged.faults,
-    ...reader.faults.map((fault) => ({ ...fault, path: placeOf(fault.path) })),
+    ...reader.faults.map((fault) => ({ ...fault, path: locateKey(fault.path) })),
   ];
   const isHidden = (translated.slices?.size ?? 0) > 0 && blueprint.services.every(({ content }) => content.routes.length === 0);
   const hidden = isHidden ? ['no slice has a route, so no entrance leads to any; add [[slices.routes]] with path = "/"'] : [];
@@ -66,7 +66,7 @@ export function parseBlueprint(text: string, around: Surroundings, { stage, stra
 function readBlueprint(
   reader: WorkloadReader,
   tree: Table,
-  around: Surroundings,
+  around: FileEnvironment,
   strategy: Strategy | undefined,
   slices: ReadonlySet<number> | undefined,
 ): Omit<Blueprint, "warnings"> {

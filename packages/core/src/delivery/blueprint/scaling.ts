@@ -5,7 +5,7 @@ import { totalMax } from "../release/release.ts";
 import { policyDefaults, ScalingPolicy } from "../scaling/policy.ts";
 import type { Source } from "../../workloads/file/parse.ts";
 import { isTable } from "../../config/toml/file.ts";
-import type { WorkloadReader, Surroundings } from "../../workloads/file/reader.ts";
+import type { WorkloadReader, FileEnvironment } from "../../workloads/file/reader.ts";
 import { key } from "../../config/toml/keys.ts";
 import type { Decoded } from "../../workloads/file/schema.ts";
 import * as is from "../../workloads/file/values.ts";
@@ -78,9 +78,9 @@ interface Service {
 }
 
 /** `shared`: the application's table; `own`: the service's. */
-export function scalingOf(
+export function parseScaling(
   reader: WorkloadReader,
-  around: Surroundings,
+  around: FileEnvironment,
   [shared, own]: readonly (ScalingTable | undefined)[],
   service: Service,
 ): ParsedScaling | undefined {
@@ -94,7 +94,7 @@ export function scalingOf(
     const isShared = own === undefined || (own[name] === undefined && shared?.[name] !== undefined);
     if (!reader.isBroken(ofOwn) && !reader.isBroken(ofShared)) reader.fault(isShared ? ofShared : ofOwn, message, hint);
   };
-  const [policy, { model }] = [policyOf(table, service), table];
+  const [policy, { model }] = [buildPolicy(table, service), table];
   const start = Math.max(policy.min, instances ?? 0);
   if (table.max_instances === undefined) fault("max_instances", "max_instances is missing", "for example: max_instances = 10");
   else if (policy.max < start) fault("max_instances", `max_instances is below ${start}, the number to start with`, "raise it");
@@ -118,7 +118,7 @@ export function scalingOf(
   return { policy, model: { from: isFile ? "file" : "artifact", text: model } };
 }
 
-function policyOf(table: ScalingTable, { instances = 1, concurrency, hasRoutes }: Service): ScalingPolicy {
+function buildPolicy(table: ScalingTable, { instances = 1, concurrency, hasRoutes }: Service): ScalingPolicy {
   const { min_instances: min = Math.max(1, instances), stable_window: stableMs = policyDefaults.stableMs } = table;
   return {
     min,

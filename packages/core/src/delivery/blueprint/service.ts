@@ -6,15 +6,15 @@ import type { Strategy } from "../release/rollout.ts";
 import { defaultDrain } from "../routing/spec.ts";
 import { readWorkloadTree, type ParsedWorkload } from "../../workloads/file/parse.ts";
 import { isTable } from "../../config/toml/file.ts";
-import type { WorkloadReader, Surroundings } from "../../workloads/file/reader.ts";
+import type { WorkloadReader, FileEnvironment } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
 import { slippedKeyWarnings } from "../../workloads/file/slipped-keys.ts";
 import { toSpec } from "../../workloads/file/to-spec.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { readScaling, scalingOf, type ParsedScaling, type ScalingTable } from "./scaling.ts";
+import { readScaling, parseScaling, type ParsedScaling, type ScalingTable } from "./scaling.ts";
 import { foreignKeys, serviceKeys, type DeploymentTable } from "./schema.ts";
 import { laid } from "./stages.ts";
-import { rolloutOf } from "./strategies.ts";
+import { buildRollout } from "./strategies.ts";
 import { readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
 
 export interface ParsedService {
@@ -28,7 +28,7 @@ export interface ParsedService {
 
 /** What the rest of the blueprint and the command line give to each service. */
 export interface Shared {
-  readonly around: Surroundings;
+  readonly around: FileEnvironment;
   readonly defaultName: string | undefined;
   readonly version: string | undefined;
   readonly environment: unknown;
@@ -55,7 +55,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   // Routes that cannot be read bring their port all the same, or its lack would be reported too.
   const hasRoutes = routes.length > 0 || ["route", "routes"].some((key) => key in table && reader.isBroken([...path, key]));
   const tables = [shared.scaling, readScaling(reader, table["scaling"], [...path, "scaling"])];
-  const scaling = scalingOf(reader, shared.around, tables, {
+  const scaling = parseScaling(reader, shared.around, tables, {
     path,
     instances: keys.instances,
     minAvailable,
@@ -76,7 +76,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
 
   const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, shared), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
-  const rollout = rolloutOf(deployment, shared.strategy);
+  const rollout = buildRollout(deployment, shared.strategy);
 
   const spec = toSpec(workload.file, {});
   const { protocol = "tcp" } = spec.template.ports[0] ?? {};
@@ -143,7 +143,7 @@ function withDefaults(table: Table, hasRoutes: boolean, { environment, isSlice }
 }
 
 /** `path` begins with the name of its list. */
-export function readWorkload(reader: WorkloadReader, table: Table, path: Path, around: Surroundings): ParsedWorkload {
+export function readWorkload(reader: WorkloadReader, table: Table, path: Path, around: FileEnvironment): ParsedWorkload {
   const { workload, faults } = readWorkloadTree(table, around, "service");
   const reworded = (text: string): string =>
     text

@@ -41,7 +41,7 @@ const strategies: Readonly<
   },
 };
 
-export function rolloutOf(table: DeploymentTable, strategy = table.strategy ?? "immediate"): Rollout {
+export function buildRollout(table: DeploymentTable, strategy = table.strategy ?? "immediate"): Rollout {
   const { holdMs, steps } = strategies[strategy];
   const written = strategy === "canary" ? table.steps?.find(({ percent }) => percent === 100) : undefined;
   const startMs = table.healthy_within ?? 5 * minuteMs;

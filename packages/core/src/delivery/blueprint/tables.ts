@@ -89,7 +89,7 @@ export function readRoutes(reader: WorkloadReader, written: unknown, path: Path)
       reader.fault([...place, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
     if (tls === "acme" && isWildcard(host))
       reader.fault([...place, "tls"], "ACME issues a wildcard only by a DNS challenge", 'write tls_secret, or tls = "cluster"');
-    return { host, path: withUpperEscapes(prefix), ...(tls !== undefined && { tls }), ...optionsOf(http) };
+    return { host, path: withUpperEscapes(prefix), ...(tls !== undefined && { tls }), ...toRouteOptions(http) };
   });
   const plain = routes.findIndex((route) => isHttp(route) && route.protocol === undefined);
   if (plain >= 0 && usesHttp2({ routes }) && !reader.isBroken([...path, plain, "protocol"]))
@@ -102,7 +102,7 @@ export function readRoutes(reader: WorkloadReader, written: unknown, path: Path)
 }
 
 /** Defaults are left out, so that they need no newer cluster. */
-const optionsOf = (keys: Omit<Decoded<typeof routeKeys>, "port">): Partial<HttpRoute> => ({
+const toRouteOptions = (keys: Omit<Decoded<typeof routeKeys>, "port">): Partial<HttpRoute> => ({
   ...(keys.redirect_https === true && { redirectHttps: true }),
   ...(keys.redirect_host !== undefined && { redirectHost: keys.redirect_host }),
   ...(keys.strip_prefix === true && { stripPrefix: true }),

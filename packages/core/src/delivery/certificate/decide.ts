@@ -50,7 +50,7 @@ export const certificateRules = [
 const issuedPath = (host: string): string => `entrances/issued/${host.replace("*", "_")}`;
 export const hostCharsMax = 256 - issuedPath("").length;
 
-function wantedOf(world: World, host: string): events.Wanted | undefined {
+function findWantedCertificate(world: World, host: string): events.Wanted | undefined {
   for (const { id: routing, row } of world.by(routings, "host", host)) {
     const tls = row.routing.routes.filter(isHttp).find((route) => route.host === host && route.tls !== undefined)?.tls;
     if (tls === undefined) continue;
@@ -65,7 +65,7 @@ function wantedOf(world: World, host: string): events.Wanted | undefined {
 
 /** A key that the cluster has made goes with the last route that used it. */
 function syncEvents(world: World, host: string): readonly DomainEvent[] {
-  const [row, wanted] = [world.get(certificates, host)?.row, wantedOf(world, host)];
+  const [row, wanted] = [world.get(certificates, host)?.row, findWantedCertificate(world, host)];
   const isUnused = row !== undefined && row.source !== "secret" && row.secret !== wanted?.secret;
   const removal = isUnused && sealedAt(world, row.secret) !== undefined ? [SecretRemoved.of(row.secret, {})] : [];
   if (wanted === undefined) return row === undefined ? [] : [...removal, events.CertificateDropped.of(host, {})];

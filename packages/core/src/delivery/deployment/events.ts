@@ -1,11 +1,11 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, listOf, NodeName, text } from "../../kernel/fields.ts";
-import { DeploymentId, Release, ReleaseNumber } from "../release/release.ts";
+import { DeploymentId, ServiceRelease, ReleaseNumber } from "../release/release.ts";
 import { Rollout, stepsMax } from "../release/rollout.ts";
 import { sidesMax } from "../routing/spec.ts";
 import { SideReading } from "../routing/traffic.ts";
-import { Judgement } from "./judge.ts";
+import { Judgement } from "./canary-analysis.ts";
 import { states, triggers, waitReasons } from "./transitions.ts";
 
 const first = { v: 1, level: 4 } as const;
@@ -20,7 +20,7 @@ export const DeploymentRequested = defineEvent({
   type: "DeploymentRequested",
   fields: {
     cause: Cause,
-    release: Release,
+    release: ServiceRelease,
     rollout: Rollout,
     /** Those of the application's other services that the same blueprint changed. */
     together: listOf(DeploymentId, servicesMax),

@@ -6,7 +6,7 @@ import type { Step } from "../release/rollout.ts";
 import type { TrafficReading } from "../routing/traffic.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { DeploymentAdvanced, reasonCharsMax, type DeploymentEvent, type DeploymentRequested } from "./events.ts";
-import type { Judgement } from "./judge.ts";
+import type { Judgement } from "./canary-analysis.ts";
 import { allows, isFinal, type State, type Trigger, type WaitReason } from "./transitions.ts";
 
 /** The time in which one split is measured. */

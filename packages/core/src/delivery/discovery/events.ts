@@ -6,8 +6,8 @@ import { Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 
 /** The feature level of endpoints and feeds. */
-export const namesLevel = 4;
-const first = { v: 1, level: namesLevel } as const;
+export const namesFeatureLevel = 4;
+const first = { v: 1, level: namesFeatureLevel } as const;
 
 const port = { name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) };
 
@@ -29,7 +29,7 @@ export const EndpointUnlisted = defineEvent({ ...first, type: "EndpointUnlisted"
 export const endpointEvents = [EndpointListed, EndpointUnlisted];
 export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
 
-export const addressLevel = 6;
+export const addressFeatureLevel = 6;
 
 /** What a node without a leader asks of an instance. Without one it only connects. */
 const Check = Schema.Struct({
@@ -54,11 +54,11 @@ export const AddressFields = Schema.Struct({
 /** The id is the service's name. */
 export const AddressSet = defineEvent({
   v: 1,
-  level: addressLevel,
+  level: addressFeatureLevel,
   type: "ServiceAddressSet",
   fields: { address: AddressFields },
 });
-export const AddressRemoved = defineEvent({ v: 1, level: addressLevel, type: "ServiceAddressRemoved", fields: {} });
+export const AddressRemoved = defineEvent({ v: 1, level: addressFeatureLevel, type: "ServiceAddressRemoved", fields: {} });
 
 export const addressEvents = [AddressSet, AddressRemoved];
 export type AddressEvent = EventOf<(typeof addressEvents)[number]>;

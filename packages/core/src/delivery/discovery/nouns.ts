@@ -3,7 +3,15 @@ import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import { feedFailing } from "./conditions.ts";
 import { addressRules, endpointRules, feedObstacle, feedRules } from "./decide.ts";
-import { addressEvents, addressLevel, endpointEvents, feedEvents, FeedRemovalOrdered, FeedSet, namesLevel } from "./events.ts";
+import {
+  addressEvents,
+  addressFeatureLevel,
+  endpointEvents,
+  feedEvents,
+  FeedRemovalOrdered,
+  FeedSet,
+  namesFeatureLevel,
+} from "./events.ts";
 import { FeedTarget } from "./feed-target.ts";
 import { feedRoutes, serviceRoutes } from "./routes.ts";
 import { addresses, endpoints, evolveAddress, evolveEndpoint, evolveFeed, feeds, type FeedRow } from "./state.ts";
@@ -14,7 +22,7 @@ export const endpoint = defineNoun({
   commands: endpointRules,
   evolve: evolveEndpoint,
   // An older agent has no resolver, so it misses nothing.
-  view: { to: "all", broadcast: true, render: (row, level) => (level >= namesLevel ? row : undefined) },
+  view: { to: "all", broadcast: true, render: (row, level) => (level >= namesFeatureLevel ? row : undefined) },
   routes: [serviceRoutes],
 });
 
@@ -23,7 +31,7 @@ export const serviceAddress = defineNoun({
   events: addressEvents,
   commands: addressRules,
   evolve: evolveAddress,
-  view: { to: "all", broadcast: true, render: (row, level) => (level >= addressLevel ? row : undefined) },
+  view: { to: "all", broadcast: true, render: (row, level) => (level >= addressFeatureLevel ? row : undefined) },
 });
 
 const feedBackup: BackupCodec<FeedRow> = {

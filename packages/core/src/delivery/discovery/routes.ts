@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { aliasOf } from "../application/alias.ts";
+import { findAlias } from "../application/alias.ts";
 import { reject } from "../../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -60,7 +60,7 @@ export const serviceRoutes = routeGroup("services", "Workloads with ports, and w
       tables: [workloads],
       show: (_rows, id, { caller }, world) => {
         const workload = visibleWorkload(world, caller, id);
-        return workload === undefined || whyNoService(workload) !== undefined ? undefined : summaryOf(world, workload);
+        return workload === undefined || whyNoService(workload) !== undefined ? undefined : summariseService(world, workload);
       },
     },
   }),
@@ -74,7 +74,7 @@ export const serviceRoutes = routeGroup("services", "Workloads with ports, and w
     query: consistency,
     success: ServiceShown,
     read: (world, { params: { name }, caller }) => {
-      const release = world.by(workloads, "service", name).find(({ id }) => aliasOf(world, id) === name);
+      const release = world.by(workloads, "service", name).find(({ id }) => findAlias(world, id) === name);
       const workload = visibleWorkload(world, caller, release?.id ?? name);
       if (workload === undefined)
         return reject("not_found", `there is no service ${name}`, "aether service list shows the services");
@@ -86,8 +86,8 @@ export const serviceRoutes = routeGroup("services", "Workloads with ports, and w
           "a service is a workload with [[ports]] that is no job",
         );
       const active = world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row));
-      const instances = active.toSorted((a, b) => a.row.slot.length - b.row.slot.length).map((one) => instanceOf(world, one));
-      return { ...summaryOf(world, workload), instances };
+      const instances = active.toSorted((a, b) => a.row.slot.length - b.row.slot.length).map((one) => showInstance(world, one));
+      return { ...summariseService(world, workload), instances };
     },
   }),
 });
@@ -98,9 +98,9 @@ function whyNoService({ row: { spec, wanted } }: Workload): string | undefined {
   return spec.template.ports.length === 0 ? "it has no ports" : undefined;
 }
 
-const summaryOf = (world: World, { id, row: { spec } }: Workload): ServiceSummary => ({
+const summariseService = (world: World, { id, row: { spec } }: Workload): ServiceSummary => ({
   name: id,
-  dnsName: `${serviceName(aliasOf(world, id) ?? id)}.${clusterDomain}`,
+  dnsName: `${serviceName(findAlias(world, id) ?? id)}.${clusterDomain}`,
   tenant: spec.tenant ?? null,
   pool: spec.constraints.pool,
   ports: spec.template.ports.map(({ name, protocol, host }) => ({ name, protocol, port: host ?? null })),
@@ -108,13 +108,13 @@ const summaryOf = (world: World, { id, row: { spec } }: Workload): ServiceSummar
   listed: world.countBy(endpoints, "service", id),
 });
 
-function instanceOf(world: World, { id, row }: Placement): typeof ServiceInstance.Type {
+function showInstance(world: World, { id, row }: Placement): typeof ServiceInstance.Type {
   const [listed, reported] = [world.get(endpoints, id)?.row, reportedEndpoint(world, id)];
   const unlisted = !isServing(row) ? "not-ready" : reported && !roomIn(world)(id, reported) ? "over-limit" : "unconfirmed";
   const { host = null, ports = [] } = listed ?? reported ?? {};
   return {
     name: `${row.workload}.${row.slot}`,
-    dnsName: `${instanceName({ service: aliasOf(world, row.workload) ?? row.workload, slot: row.slot })}.${clusterDomain}`,
+    dnsName: `${instanceName({ service: findAlias(world, row.workload) ?? row.workload, slot: row.slot })}.${clusterDomain}`,
     node: row.node,
     state: listed === undefined ? unlisted : "listed",
     host,

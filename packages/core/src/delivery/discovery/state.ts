@@ -1,5 +1,5 @@
 import { agents } from "../../cluster/agent/state.ts";
-import { aliasOf } from "../application/alias.ts";
+import { findAlias } from "../application/alias.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -35,7 +35,7 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
     return port === undefined ? [] : { name, protocol, port };
   });
   if (pool === undefined || ports.length === 0 || !isIpAddress(host)) return undefined;
-  const alias = aliasOf(world, row.workload);
+  const alias = findAlias(world, row.workload);
   return {
     node: row.node,
     pool,

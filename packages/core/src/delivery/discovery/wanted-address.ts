@@ -1,10 +1,10 @@
 /** What a service's lasting address should be, by the rows of its workloads and deployments. */
-import { sidesOf } from "../application/sides.ts";
+import { computeSides } from "../application/sides.ts";
 import { services, type Service } from "../application/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { defaultDrain, wholeWeight } from "../routing/spec.ts";
-import { remoteCheckOf } from "../../workloads/spec/checks.ts";
+import { toRemoteCheck } from "../../workloads/spec/checks.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -17,27 +17,27 @@ export function wantedAddress(world: World, name: string): AddressRow | undefine
   if (service !== undefined) return ofService(world, service);
   const row = world.get(workloads, name)?.row;
   if (row === undefined || isRemoved(row.wanted) || row.spec.type === "job") return undefined;
-  return addressOf([row.spec], [sideOf(name, wholeWeight, row.spec)], defaultDrain.requestsMs);
+  return buildAddress([row.spec], [buildSide(name, wholeWeight, row.spec)], defaultDrain.requestsMs);
 }
 
 /** The shares are those of the service's routing, which exists only for a service with routes. */
 function ofService(world: World, service: Service): AddressRow | undefined {
-  const { stable, candidate, running, split } = sidesOf(world, service);
+  const { stable, candidate, running, split } = computeSides(world, service);
   // Its ports are known from the request on, so a workload of the same blueprint can start first.
   const releases = [stable?.release, candidate?.release, deploymentsOf(world, service.id, "open")[0]?.row.release].flatMap(
     (release) => release ?? [],
   );
   const weights = running.length < 2 ? [wholeWeight] : [wholeWeight - (split ?? 0), split ?? 0];
   const isHidden = stable === undefined && split === null;
-  return addressOf(
+  return buildAddress(
     releases.map(({ spec }) => spec),
-    isHidden ? [] : running.map(({ workload, release }, at) => sideOf(workload, weights[at] ?? 0, release.spec)),
+    isHidden ? [] : running.map(({ workload, release }, at) => buildSide(workload, weights[at] ?? 0, release.spec)),
     releases[0]?.drain.requestsMs ?? defaultDrain.requestsMs,
   );
 }
 
 /** During a release it has the ports of both sides. */
-function addressOf(specs: readonly WorkloadSpec[], sides: AddressRow["sides"], drainMs: number): AddressRow | undefined {
+function buildAddress(specs: readonly WorkloadSpec[], sides: AddressRow["sides"], drainMs: number): AddressRow | undefined {
   const all = specs.flatMap(({ template: { ports } }) =>
     lastingPorts(ports).map((port, at) => {
       const { name = "", protocol = "tcp", host } = ports[at] ?? {};
@@ -60,8 +60,8 @@ function addressOf(specs: readonly WorkloadSpec[], sides: AddressRow["sides"], d
 const publicHeaders = /^(?:host|accept(?:-\w+)?|user-agent|x-forwarded-\w+)$/i;
 const checkCharsMax = 512;
 
-function sideOf(workload: string, weight: number, { template }: WorkloadSpec): AddressRow["sides"][number] {
-  const check = remoteCheckOf(template);
+function buildSide(workload: string, weight: number, { template }: WorkloadSpec): AddressRow["sides"][number] {
+  const check = toRemoteCheck(template);
   if (check === undefined) return { workload, weight };
   const isPublic =
     JSON.stringify(check).length <= checkCharsMax && Object.keys(check.headers ?? {}).every((name) => publicHeaders.test(name));

@@ -1,5 +1,5 @@
-import { agents, standingOf } from "../../cluster/agent/state.ts";
-import { instances } from "../../cluster/cloud-instance/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
+import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { isNewer } from "../../kernel/view.ts";
@@ -45,7 +45,7 @@ export const entranceRules = [
 
 function unfitNode(world: World, id: string): Rejection | undefined {
   const agent = world.get(agents, id)?.row;
-  if (agent === undefined || standingOf(agent) !== "active")
+  if (agent === undefined || agentLifecycle(agent) !== "active")
     return reject("not_found", `there is no node ${id} with an agent`, "see: aether node list");
   if (agent.report !== null && agent.report.state.level < EntranceOpened.level)
     return reject(
@@ -57,7 +57,7 @@ function unfitNode(world: World, id: string): Rejection | undefined {
 }
 
 const unfitForBalancers = (world: World, id: string, { loadBalancers = [] }: EntranceSettings): Rejection | undefined =>
-  loadBalancers.length > 0 && world.get(instances, id) === undefined
+  loadBalancers.length > 0 && world.get(cloudInstances, id) === undefined
     ? reject("conflict", `${id} is no machine that this cluster has made in a cloud`, "leave out --load-balancer")
     : undefined;
 

@@ -1,7 +1,7 @@
 /** The noun `entrance`. */
 import * as Schema from "effect/Schema";
 import { arePortsHeld } from "../../cluster/agent/horizon.ts";
-import { agents, isGone, portHoldsLevel } from "../../cluster/agent/state.ts";
+import { agents, isGone, portHoldsFeatureLevel } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
@@ -28,7 +28,8 @@ const controller: Controller = {
 
 const Wanted = Schema.Struct({ settings: EntranceSettings, closing: Schema.Boolean });
 
-const levelOf = (settings: EntranceSettings): number => (level6Flags(settings).length > 0 ? 6 : EntranceOpened.level);
+const requiredFeatureLevel = (settings: EntranceSettings): number =>
+  level6Flags(settings).length > 0 ? 6 : EntranceOpened.level;
 
 const backup: BackupCodec<EntranceRow> = {
   folder: "entrances",
@@ -37,7 +38,7 @@ const backup: BackupCodec<EntranceRow> = {
   wanted: ({ settings, closing }) => ({ settings, closing }),
   observed: ({ opened, report }) => ({ opened, report }),
   row: (wanted, observed) => ({ ...(wanted as object), ...(observed as object) }) as EntranceRow,
-  level: (wanted) => levelOf((wanted as typeof Wanted.Type).settings),
+  level: (wanted) => requiredFeatureLevel((wanted as typeof Wanted.Type).settings),
   restore: (id, now, wanted) => {
     const close = now?.closing === false ? [EntranceCloseOrdered.of(id, {})] : [];
     if (wanted === undefined) return close;
@@ -58,12 +59,12 @@ export const entrance = defineNoun({
   routes: [entranceRoutes],
   view: {
     to: "self",
-    needs: ({ settings }) => levelOf(settings),
+    needs: ({ settings }) => requiredFeatureLevel(settings),
     render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }, level, world): EntranceView => ({
       ...settings,
       closing,
       opened,
-      ...(level >= portHoldsLevel && arePortsHeld(world) && { lasting: true }),
+      ...(level >= portHoldsFeatureLevel && arePortsHeld(world) && { lasting: true }),
     }),
     follows: agents.name,
     receipt: ReportEntrance.type,

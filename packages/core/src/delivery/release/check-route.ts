@@ -3,13 +3,13 @@
  * sees it: neither an upgrade nor a changed route may replace instances, or change the checks of those that run.
  */
 import { isHttp } from "../routing/spec.ts";
-import { checksOf, isVisitorLike } from "../../workloads/spec/checks.ts";
+import { listChecks, isVisitorLike } from "../../workloads/spec/checks.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
 import type { Content } from "./release.ts";
 
-export function checkRouteOf({ routes, spec: { template } }: Content): Template["checkRoute"] {
+export function chooseCheckRoute({ routes, spec: { template } }: Content): Template["checkRoute"] {
   const route = routes.filter(isHttp).find(({ host }) => !host.includes("*"));
-  const isNeeded = route !== undefined && checksOf(template).some(([, check]) => isVisitorLike(template, check));
+  const isNeeded = route !== undefined && listChecks(template).some(([, check]) => isVisitorLike(template, check));
   return isNeeded ? { host: route.host, isTls: route.tls !== undefined } : undefined;
 }
 

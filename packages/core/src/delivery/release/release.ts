@@ -32,8 +32,8 @@ export const Content = Schema.Struct({
 });
 export type Content = typeof Content.Type;
 
-export const Release = Schema.Struct({ number: ReleaseNumber, ...Content.fields });
-export type Release = typeof Release.Type;
+export const ServiceRelease = Schema.Struct({ number: ReleaseNumber, ...Content.fields });
+export type ServiceRelease = typeof ServiceRelease.Type;
 
 /** What a blueprint says of a service besides its release. It takes effect at once. */
 export const Settings = Schema.Struct({
@@ -48,7 +48,7 @@ export const DeclaredService = Schema.Struct({ name: ServiceName, settings: Sett
 export type DeclaredService = typeof DeclaredService.Type;
 
 /** Volumes belong to a workload's name, so releases in place share one. */
-export const workloadName = (service: string, { number, inPlace }: Pick<Release, "number" | "inPlace">): string =>
+export const workloadName = (service: string, { number, inPlace }: Pick<ServiceRelease, "number" | "inPlace">): string =>
   inPlace ? service : `${service}-r${number}`;
 
 export const deploymentId = (service: string, number: number): string => `${service}.${number}`;

@@ -2,7 +2,7 @@
 import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { remoteCheckOf } from "../../workloads/spec/checks.ts";
+import { toRemoteCheck } from "../../workloads/spec/checks.ts";
 import type { InstanceCheck, Routing, SharedCheck } from "./spec.ts";
 
 /** Every entrance gets all routings in one frame. So that no service can overfill it, each check is there once. */
@@ -23,7 +23,7 @@ export function instanceChecks(world: World, { sides }: Routing): readonly Share
 function instanceCheck(world: World, id: string): InstanceCheck | undefined {
   const row = world.get(placements, id)?.row;
   const template = row && templateOf(world, row);
-  const check = template && remoteCheckOf(template);
+  const check = template && toRemoteCheck(template);
   const port = row?.report?.state.ports.find(({ name }) => name === check?.port)?.port;
   return check === undefined || port === undefined ? undefined : { ...check, port };
 }

@@ -13,7 +13,7 @@ export const confirmationNouns = [routings.name, entrances.name, agents.name, "g
 export function entrancesBehind(world: World, id: string, revision?: number): readonly string[] {
   const row = world.get(routings, id)?.row;
   if (row === undefined) return [];
-  return liveEntrances(world).filter((node) => (reportOf(world, row, node)?.revision ?? 0) < (revision ?? row.revision));
+  return liveEntrances(world).filter((node) => (findCurrentReport(world, row, node)?.revision ?? 0) < (revision ?? row.revision));
 }
 
 /** True also when no entrance is live. */
@@ -21,16 +21,17 @@ export const isConfirmed = (world: World, id: string, revision?: number): boolea
   knowsLeases(world) && entrancesBehind(world, id, revision).length === 0;
 
 /** No entrance sends it anything more, or has a connection to it: it may be stopped. */
-export const isDrained = (world: World, id: string, instance: string): boolean => drainedOf(world, id, [instance]).length === 1;
+export const isDrained = (world: World, id: string, instance: string): boolean =>
+  filterDrained(world, id, [instance]).length === 1;
 
 /** Those of the instances that are drained. */
-export function drainedOf(world: World, id: string, instances: readonly string[]): readonly string[] {
+export function filterDrained(world: World, id: string, instances: readonly string[]): readonly string[] {
   const row = world.get(routings, id)?.row;
   if (row === undefined) return instances;
   if (!isConfirmed(world, id)) return [];
   const inUse = new Set([
     ...row.routing.sides.flatMap((side) => side.instances.map((instance) => instance.id)),
-    ...liveEntrances(world).flatMap((node) => reportOf(world, row, node)?.draining ?? []),
+    ...liveEntrances(world).flatMap((node) => findCurrentReport(world, row, node)?.draining ?? []),
   ]);
   return instances.filter((instance) => !inUse.has(instance));
 }
@@ -39,7 +40,7 @@ export function drainedOf(world: World, id: string, instances: readonly string[]
 const knowsLeases = (world: World): boolean => world.count(entrances) === 0 || currentGeneration(world)?.settled === true;
 
 /** A receipt counts only if it is of this generation, and of the one boot that can hold the node's lease. */
-function reportOf(world: World, { reports }: RoutingRow, node: string): RoutingReport | undefined {
+function findCurrentReport(world: World, { reports }: RoutingRow, node: string): RoutingReport | undefined {
   const [report, agent] = [reports.find(({ entrance }) => entrance === node), world.get(agents, node)?.row];
   if (report === undefined || agent?.handover !== null || agent.report?.stamp.boot !== report.stamp.boot) return undefined;
   return report.stamp.epoch.generation === currentGeneration(world)?.generation ? report.state : undefined;

@@ -23,7 +23,7 @@ export interface Plan {
 }
 
 /** A side without instances gives its buckets to the others, which keep their proportions. */
-export function planOf({ sides, rules }: Pick<Routing, "sides" | "rules">): Plan {
+export function planTrafficSplit({ sides, rules }: Pick<Routing, "sides" | "rules">): Plan {
   const running = sides.filter(({ instances }) => instances.length > 0);
   const weighted = running.filter(({ weight }) => weight > 0);
   const total = weighted.reduce((sum, { weight }) => sum + weight, 0);

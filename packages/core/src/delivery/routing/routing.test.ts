@@ -11,7 +11,7 @@ import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-ben
 import { agents } from "../../cluster/agent/state.ts";
 import { SetRouting } from "./commands.ts";
 import { entrancesBehind, isConfirmed, isDrained } from "./confirmation.ts";
-import { planOf } from "./plan.ts";
+import { planTrafficSplit } from "./plan.ts";
 import { defaultDrain, type Route, type Routing } from "./spec.ts";
 import { latencyQuantileMs, noTraffic, TrafficMeter } from "./traffic.ts";
 
@@ -159,7 +159,7 @@ describe("a route", () => {
   });
 
   it("gives the share of a side without instances to the others", () => {
-    const { shares } = planOf({
+    const { shares } = planTrafficSplit({
       sides: [side("a", 2_000, "x"), side("b", 2_000), side("c", 6_000, "y"), side("d", 0, "z")],
       rules: [],
     });

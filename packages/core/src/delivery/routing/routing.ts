@@ -1,5 +1,5 @@
 /** The noun `routing`. It is in no backup: its instances are facts of one cluster, and whoever set it sets it again. */
-import { portHoldsLevel } from "../../cluster/agent/state.ts";
+import { portHoldsFeatureLevel } from "../../cluster/agent/state.ts";
 import { entrances } from "../ingress/state.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { instanceChecks } from "./checks.ts";
@@ -26,7 +26,7 @@ export const routing = defineNoun({
       ...spec,
       revision,
       created,
-      ...(level >= portHoldsLevel && { checks: instanceChecks(world, spec) }),
+      ...(level >= portHoldsFeatureLevel && { checks: instanceChecks(world, spec) }),
     }),
     receipt: ReportRouting.type,
   },

@@ -2,7 +2,7 @@
 import { dayMinutes, horizonMinutes, windowMinutes, type History } from "./history.ts";
 import { loadModel, type Model } from "./onnx/model.ts";
 import { BadModel } from "./onnx/protobuf.ts";
-import { shapeText, sizeOf } from "./onnx/tensor.ts";
+import { shapeText, countElements } from "./onnx/tensor.ts";
 
 /** A forecast aims at the value that nine peaks in ten stay below. */
 const quantile = 0.9;
@@ -11,7 +11,7 @@ const scaleMin = 0.25;
 /** Smoothing forecasts its level plus so many mean deviations. The margin that did best is the rival. */
 const margins = [0, 1, 1.5, 2, 2.5, 3, 4, 6];
 /** Of a day. */
-export const judgedMin = 1_200;
+export const scoredMin = 1_200;
 const freshMinutes = 2;
 /** Of reading a window and smoothing it, in a model's operations. */
 const overheadCost = 10_000;
@@ -19,9 +19,9 @@ const overheadCost = 10_000;
 /** Throws {@link BadModel}. */
 export function loadForecaster(bytes: Uint8Array): Model {
   const model = loadModel(bytes);
-  if (sizeOf(model.input) !== windowMinutes)
+  if (countElements(model.input) !== windowMinutes)
     throw new BadModel(`takes ${shapeText(model.input)}, and must take ${windowMinutes} values, one for each minute`);
-  if (sizeOf(model.output) > horizonMinutes)
+  if (countElements(model.output) > horizonMinutes)
     throw new BadModel(`gives ${shapeText(model.output)}, and must give 1 to ${horizonMinutes} values`);
   if (predict(model, new Float32Array(windowMinutes).fill(1)) === undefined)
     throw new BadModel("gives no finite number for an even load");
@@ -65,7 +65,7 @@ export class Forecast {
   readonly #history: History;
   /** By minute: the model's loss, then those of the margins. */
   readonly #losses = new Map<number, readonly number[]>();
-  #judgedTo = 0;
+  #scoredTo = 0;
   #newest: { readonly minute: number; readonly values: readonly number[] | undefined } | undefined;
   #outlook: { readonly key: string; readonly outlook: Outlook } | undefined;
 
@@ -84,8 +84,8 @@ export class Forecast {
       return cost;
     }
     const last = minute - horizonMinutes;
-    for (let at = Math.max(this.#judgedTo, last - dayMinutes) + 1; at <= last; at++) {
-      this.#judgedTo = at;
+    for (let at = Math.max(this.#scoredTo, last - dayMinutes) + 1; at <= last; at++) {
+      this.#scoredTo = at;
       const before = this.#history.window(at);
       const peak = before && this.#history.peakAfter(at);
       if (before === undefined || peak === undefined) continue;
@@ -102,8 +102,8 @@ export class Forecast {
   }
 
   outlook(minute: number): Outlook {
-    const key = `${minute} ${this.#judgedTo} ${this.#newest?.minute}`;
-    if (this.#outlook?.key !== key) this.#outlook = { key, outlook: this.#judge(minute) };
+    const key = `${minute} ${this.#scoredTo} ${this.#newest?.minute}`;
+    if (this.#outlook?.key !== key) this.#outlook = { key, outlook: this.#scoreForecasts(minute) };
     return this.#outlook.outlook;
   }
 
@@ -113,7 +113,7 @@ export class Forecast {
     return state === "acting" ? Math.max(...values) : null;
   }
 
-  #judge(minute: number): Outlook {
+  #scoreForecasts(minute: number): Outlook {
     const sums = new Float64Array(1 + margins.length);
     for (const [at, losses] of this.#losses) {
       if (at <= minute - horizonMinutes - dayMinutes) this.#losses.delete(at);
@@ -126,7 +126,7 @@ export class Forecast {
       return { ...record, state: "filling", values: [] };
     const { values } = this.#newest;
     if (values === undefined) return { ...record, state: "failed", values: [] };
-    const isJudged = judged >= judgedMin && minute - horizonMinutes - this.#judgedTo <= freshMinutes;
-    return { ...record, state: isJudged ? (loss < record.smoothingLoss ? "acting" : "behind") : "on trial", values };
+    const isScored = judged >= scoredMin && minute - horizonMinutes - this.#scoredTo <= freshMinutes;
+    return { ...record, state: isScored ? (loss < record.smoothingLoss ? "acting" : "behind") : "on trial", values };
   }
 }

@@ -15,7 +15,10 @@ export interface Observed {
   readonly fault: string | null;
 }
 
-export function liveOf({ scaler, history, forecast }: Autoscaler, { policy, sample, decision, fault }: Observed): ScalingLive {
+export function buildLiveReport(
+  { scaler, history, forecast }: Autoscaler,
+  { policy, sample, decision, fault }: Observed,
+): ScalingLive {
   const [stable, panic] = [scaler.summary(sample.at, policy.stableMs), scaler.summary(sample.at, policy.panicMs)];
   const both = (text: (summary: Summary) => string) => ({ stable: text(stable), panic: text(panic) });
   const targets = targetRules.flatMap((rule) => {

@@ -137,22 +137,22 @@ export class Scaler {
   #down(sample: Sample, situation: Situation, stable: Summary, panic: Summary, forecast: readonly Decision[]): Decision {
     const [{ policy, total, floor, changedAt, isDeploying }, now] = [situation, sample.at];
     const keep = (rule: string, figures: () => string): Decision => ({ total, rule, figures });
-    const wish = highest([...wishes(situation, stable, panic), ...forecast]) ?? keep("waiting", () => "");
-    const needed = this.#neededSince(now - policy.coolDownMs, { at: now, total: Math.min(total, wish.total) });
+    const proposal = highest([...proposeTotals(situation, stable, panic), ...forecast]) ?? keep("waiting", () => "");
+    const needed = this.#neededSince(now - policy.coolDownMs, { at: now, total: Math.min(total, proposal.total) });
     if (sample.missing !== null) return keep("missing figures", () => sample.missing ?? "");
-    if (wish.total >= total) return { ...wish, total };
-    if (total <= floor) return keep("floor", () => `it is ${floor}; the load needs ${wish.total}`);
-    if (isDeploying) return keep("deployment", () => `nothing is removed until it has ended; the load needs ${wish.total}`);
+    if (proposal.total >= total) return { ...proposal, total };
+    if (total <= floor) return keep("floor", () => `it is ${floor}; the load needs ${proposal.total}`);
+    if (isDeploying) return keep("deployment", () => `nothing is removed until it has ended; the load needs ${proposal.total}`);
     if (situation.peak === "pending") return keep("waiting", () => "for the forecast's record");
     const until = Math.max(
       changedAt + policy.coolDownMs,
       this.#panicAt + policy.stableMs,
       needed.total >= total ? needed.at + policy.coolDownMs : 0,
     );
-    if (now < until) return keep("cool-down", () => `${seconds(until - now)} to go; the load needs ${wish.total}`);
+    if (now < until) return keep("cool-down", () => `${seconds(until - now)} to go; the load needs ${proposal.total}`);
     // Nothing tells how far the latency is from its limit.
     const stepMin = Math.min(total - 1, Math.ceil(total * (policy.latencyMs === null ? 0.5 : 0.75)));
-    return { ...wish, total: Math.max(floor, needed.total, stepMin) };
+    return { ...proposal, total: Math.max(floor, needed.total, stepMin) };
   }
 
   #neededSince(since: number, newest: { readonly at: number; readonly total: number }): typeof newest {
@@ -169,7 +169,7 @@ const forecastDecision = ({ peak }: Situation): Decision[] =>
     : [{ total: instancesFor(peak), rule: "forecast", figures: () => `the next 15 minutes need up to ${rounded(peak)}` }];
 
 /** The least that each rule accepts. Without figures that is the total. */
-function wishes({ policy, total }: Situation, stable: Summary, panic: Summary): Decision[] {
+function proposeTotals({ policy, total }: Situation, stable: Summary, panic: Summary): Decision[] {
   if (!stable.isKnown) return [{ total, rule: "waiting", figures: () => `for ${seconds(policy.stableMs)} of complete figures` }];
   const all: Decision[] = [];
   for (const rule of limitRules)

@@ -1,4 +1,4 @@
-import { levelsOf } from "../levels/state.ts";
+import { effectiveFenceLevels } from "../levels/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -94,6 +94,6 @@ const vlansIn = (row: ChassisRow): string | null =>
 
 function fencedBy(world: World, id: string): string | null {
   const nodes = range(1, events.slotsMax).flatMap((slot) => nodesIn(world, id, slot));
-  const node = nodes.find((one) => levelsOf(world, one).some(({ type }) => type === "chassis"));
+  const node = nodes.find((one) => effectiveFenceLevels(world, one).some(({ type }) => type === "chassis"));
   return node === undefined ? null : `is a fence level of node ${node}`;
 }

@@ -1,4 +1,4 @@
-import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { ChassisEvent, Manager, Observation } from "./events.ts";
@@ -36,7 +36,7 @@ export const managedSlots = ({ wanted, claims }: ChassisRow): readonly number[] 
 
 /** By their labels `chassis` and `slot`. */
 export const nodesIn = (world: World, chassis: string, slot: number): readonly string[] =>
-  world.by(agents, "bay", `${chassis}/${slot}`).flatMap(({ id, row }) => (standingOf(row) === "left" ? [] : id));
+  world.by(agents, "bay", `${chassis}/${slot}`).flatMap(({ id, row }) => (agentLifecycle(row) === "left" ? [] : id));
 
 export function evolveChassis(row: ChassisRow | undefined, event: ChassisEvent, { index }: EventContext): ChassisRow | undefined {
   if (event.type === "ChassisSet") return { wanted: [], claims: [], seen: null, ...row, manager: event.manager, order: index };

@@ -8,7 +8,7 @@ const nodeOfPlacement = (world: World, id: string): readonly string[] => {
   return row?.exclusive === true ? [row.node] : [];
 };
 
-function actionOf(node: string, command: string) {
+function commandToAction(node: string, command: string) {
   const path = `/v1/fences/${node}`;
   const action = new Map([
     [`aether fence confirm ${node} --reason TEXT`, post("Confirm that it is off", `${path}/confirm`, {}, "because")],
@@ -31,7 +31,7 @@ const check: Condition["check"] = (_row, node, world) => {
     summary: `the fence of ${node} waits for a person: ${status}${waiting}`,
     next,
     needsPerson: true,
-    ...actionOf(node, next.command),
+    ...commandToAction(node, next.command),
   };
 };
 

@@ -2,7 +2,7 @@
 import { agents, isGone } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
-import { isNode, levelsOf } from "../levels/state.ts";
+import { isNode, effectiveFenceLevels } from "../levels/state.ts";
 import { reject } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned } from "../../workloads/placement/events.ts";
@@ -19,7 +19,7 @@ export const fenceRules = [
   RequestFence.decidedBy((world, { id, because }, { at }) => {
     if (!isNode(world, id)) return noSuchNode(id);
     const row = world.get(fences, id)?.row;
-    const isWorthSwitching = outlastsProof(world, id) && levelsOf(world, id).some(({ type }) => type !== "lease");
+    const isWorthSwitching = outlastsProof(world, id) && effectiveFenceLevels(world, id).some(({ type }) => type !== "lease");
     if ((row?.state === "proven" && !isWorthSwitching) || (row?.state === "acting" && row.cause === "operator"))
       return { events: [] };
     const held = new Guards(world).holdOf(id, "operator");
@@ -30,10 +30,10 @@ export const fenceRules = [
   ConfirmFence.decidedBy((world, { id, because }, { at }) => {
     const [state, contact, incarnation] = [stateOf(world, id), contactOf(world, id), incarnationOf(world, id)];
     const leaseRuns = reject("not_ready", `the lease of node ${id} may not have run out yet`, "try again in half a minute");
-    const ofEarlierBoxes = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnation);
-    if (ofEarlierBoxes.length > 0)
+    const ofEarlierHosts = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnation);
+    if (ofEarlierHosts.length > 0)
       return (world.get(agents, id)?.row.handover ?? null) === null
-        ? { events: ofEarlierBoxes.map((each) => PlacementAbandoned.of(each.id, { because })) }
+        ? { events: ofEarlierHosts.map((each) => PlacementAbandoned.of(each.id, { because })) }
         : leaseRuns;
     if (!isNode(world, id)) return noSuchNode(id);
     if (state === "proven" && !outlastsProof(world, id))

@@ -1,7 +1,7 @@
 /** What would stop if the members were gone now (docs/concepts/without-members.md). */
 import * as Schema from "effect/Schema";
 import { arePortsHeld } from "../../cluster/agent/horizon.ts";
-import { agents, portHoldsLevel } from "../../cluster/agent/state.ts";
+import { agents, portHoldsFeatureLevel } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
@@ -50,7 +50,7 @@ export function drillQuorum(world: World): QuorumDrill {
       const [name, { node }] = [`${row.workload}.${row.slot}`, row];
       if (row.stay !== true && namesMembersSecret(world, workload.row)) needSecrets.add(workload.id);
       if (!stopsWhenCutOff(row)) goesOn.instances += 1;
-      else stops.push({ kind: "instance", name, node, ...causeOf(world, workload, row, choose(node) === "run") });
+      else stops.push({ kind: "instance", name, node, ...explainStop(world, workload, row, choose(node) === "run") });
     }
   }
   const keyOf = ({ kind, name }: Stop): string => `${kind} ${name}`;
@@ -68,7 +68,12 @@ const namesMembersSecret = (world: World, { spec }: WorkloadRow): boolean =>
     (path) => (sealedAt(world, path) ?? storeFor(world, path)) !== undefined,
   );
 
-function causeOf(world: World, { id, row: { spec } }: Stored<WorkloadRow>, { node }: PlacementRow, wouldRunOn: boolean): Cause {
+function explainStop(
+  world: World,
+  { id, row: { spec } }: Stored<WorkloadRow>,
+  { node }: PlacementRow,
+  wouldRunOn: boolean,
+): Cause {
   const restart = `aether workload restart ${id}`;
   if (wouldRunOn) return { why: "it was placed under an earlier choice", next: restart };
   if (spec.template.whenCutOff === "stop") return { why: "its file says so", next: 'write when_cut_off = "run"' };
@@ -80,9 +85,9 @@ function causeOf(world: World, { id, row: { spec } }: Stored<WorkloadRow>, { nod
 }
 
 function tooOld(world: World, node: string): Cause | null {
-  if (featureLevelOf(world) < portHoldsLevel)
+  if (featureLevelOf(world) < portHoldsFeatureLevel)
     return { why: "the cluster is not finalized at 0.6.0", next: "aether cluster upgrade --finalize" };
-  return (world.get(agents, node)?.row.report?.state.level ?? 0) < portHoldsLevel
+  return (world.get(agents, node)?.row.report?.state.level ?? 0) < portHoldsFeatureLevel
     ? { why: "its agent is older than 0.6.0", next: `upgrade the agent of ${node}` }
     : null;
 }

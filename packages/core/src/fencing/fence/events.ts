@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { Because } from "../levels/events.ts";
-import { LevelType } from "../levels/levels.ts";
+import { FenceLevelType } from "../levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
 
@@ -10,7 +10,7 @@ export const Cause = Schema.Literals(["silence", "healing", "operator"]);
 export type Cause = typeof Cause.Type;
 export const Hold = Schema.Literals(["lock", "quorum", "boot", "recovery", "maintenance", "stay", "pool"]);
 export type Hold = typeof Hold.Type;
-export const Prover = Schema.Literals([...LevelType.literals, "operator"]);
+export const Prover = Schema.Literals([...FenceLevelType.literals, "operator"]);
 export const Closure = Schema.Literals(["returned", "replaced", "unneeded", "recovered"]);
 /** For people: who was asked, and what it said. It never holds a secret. */
 export const Evidence = diagnostic(500);
@@ -27,7 +27,7 @@ export const FenceResumed = defineEvent({ ...first, type: "FenceResumed", fields
 export const FenceLevelStarted = defineEvent({
   ...first,
   type: "FenceLevelStarted",
-  fields: { step: Index, position: Index, level: LevelType },
+  fields: { step: Index, position: Index, level: FenceLevelType },
 });
 export const FencePowerOffOrdered = defineEvent({ ...first, type: "FencePowerOffOrdered", fields: { evidence: Evidence } });
 /** The first of two readings. */
@@ -35,7 +35,7 @@ export const FenceReadOff = defineEvent({ ...first, type: "FenceReadOff", fields
 export const FenceLevelFailed = defineEvent({
   ...first,
   type: "FenceLevelFailed",
-  fields: { level: LevelType, evidence: Evidence },
+  fields: { level: FenceLevelType, evidence: Evidence },
 });
 export const FenceUnproven = defineEvent({ ...first, type: "FenceUnproven", fields: { notBefore: Timestamp } });
 export const FenceProven = defineEvent({ ...first, type: "FenceProven", fields: { by: Prover, evidence: Evidence } });

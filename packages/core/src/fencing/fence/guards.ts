@@ -15,7 +15,7 @@ import { mayVote } from "../../cluster/member/quorum.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import type { Duty } from "../../cluster/member/transitions.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { poolAmong, poolOf, rulesOf, selectingPools } from "../../workloads/pool/state.ts";
+import { poolAmong, poolOf, poolRules, selectingPools } from "../../workloads/pool/state.ts";
 import { nodeReboots } from "../../maintenance/reboot/state.ts";
 import { powers } from "../power/state.ts";
 import type { Cause } from "./events.ts";
@@ -82,7 +82,7 @@ export class Guards {
   }
 
   #pool(pool: string): Held {
-    const { fenceGuardNodes, fenceGuardPercent } = rulesOf(this.#world, pool);
+    const { fenceGuardNodes, fenceGuardPercent } = poolRules(this.#world, pool);
     this.#silent ??= this.#count(["suspected", "lost"].flatMap((contact) => this.#world.by(agents, "contact", contact)));
     const [silent, silentHere] = [sum(this.#silent), this.#silent.get(pool) ?? 0];
     if (silent < fenceGuardNodes) return null;

@@ -3,12 +3,12 @@ import { AgentExpected, AgentLabelled } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { carriesAgent } from "../../cluster/cloud-instance/agent-machine.ts";
 import { InstanceRemovalWanted } from "../../cluster/cloud-instance/events.ts";
-import { instances, removedForHealing } from "../../cluster/cloud-instance/state.ts";
+import { cloudInstances, removedForHealing } from "../../cluster/cloud-instance/state.ts";
 import { reject } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumesOn } from "../../cluster/member/holdings.ts";
 import { members } from "../../cluster/member/state.ts";
-import { boxKey, placements } from "../../workloads/placement/state.ts";
+import { hostKey, placements } from "../../workloads/placement/state.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { ReplaceFencedMachine, RequestHealingFence } from "./commands.ts";
 import { FenceClosed, FenceRequested } from "./events.ts";
@@ -18,15 +18,15 @@ import { fences } from "./state.ts";
 
 export const healingRules = [
   RequestHealingFence.decidedBy((world, { id, because }, { at }) => {
-    if (healingStepOf(world, new Guards(world), id) !== "fence") return { events: [] };
+    if (nextHealingStep(world, new Guards(world), id) !== "fence") return { events: [] };
     const closed = world.get(fences, id)?.row.state === "proven" ? [FenceClosed.of(id, { why: "unneeded" })] : [];
     const incarnation = incarnationOf(world, id);
     return { events: [...closed, FenceRequested.of(id, { cause: "healing", because, incarnation, notBefore: at })] };
   }),
   ReplaceFencedMachine.decidedBy((world, { id, attempt }) => {
-    const [machine, agent] = [world.get(instances, id)?.row, world.get(agents, id)?.row];
+    const [machine, agent] = [world.get(cloudInstances, id)?.row, world.get(agents, id)?.row];
     const instance = machine?.attempt === attempt && machine.state === "enrolled" ? machine.id : null;
-    if (machine === undefined || instance === null || healingStepOf(world, new Guards(world), id) !== "replace")
+    if (machine === undefined || instance === null || nextHealingStep(world, new Guards(world), id) !== "replace")
       return reject("stale", `the machine of ${id} may not be replaced now`);
     const removal = InstanceRemovalWanted.of(id, { attempt, instance, why: removedForHealing });
     if (agent === undefined || !carriesAgent(world, machine)) return { events: [removal] };
@@ -35,7 +35,7 @@ export const healingRules = [
 ];
 
 /** `held`: by a guard, a volume, an operator or failed levels. `wait`: for the fence, or for the node's placements to end. */
-export function healingStepOf(world: World, guards: Guards, node: string): "fence" | "wait" | "held" | "replace" {
+export function nextHealingStep(world: World, guards: Guards, node: string): "fence" | "wait" | "held" | "replace" {
   const [fence, incarnation] = [world.get(fences, node)?.row, incarnationOf(world, node)];
   const isLost = contactOf(world, node) === "lost" && (world.get(members, node)?.row.contact ?? "lost") === "lost";
   if (!isLost || fence?.state === "cancelled" || volumesOn(world, node).length > 0) return "held";
@@ -43,6 +43,6 @@ export function healingStepOf(world: World, guards: Guards, node: string): "fenc
   if (fence === undefined || fence.state === "closed") return "fence";
   if (guards.holdOf(node, "healing") !== null || (fence.proof === null && fence.rounds > 0)) return "held";
   if (fence.state !== "proven" || fence.incarnation !== incarnation || hasNewMachine(world, node, fence)) return "wait";
-  if (incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > 0) return "wait";
+  if (incarnation !== null && world.countBy(placements, "movable", hostKey(node, incarnation)) > 0) return "wait";
   return fence.proof?.by === "lease" ? "fence" : "replace";
 }

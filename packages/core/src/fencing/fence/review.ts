@@ -1,13 +1,13 @@
 /** The steps of a fence that follow from the rows alone. */
-import { agents, isJudged, standingOf } from "../../cluster/agent/state.ts";
+import { agents, isMonitored, agentLifecycle } from "../../cluster/agent/state.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
-import { isNode, levelsOf } from "../levels/state.ts";
-import { instances } from "../../cluster/cloud-instance/state.ts";
+import { isNode, effectiveFenceLevels } from "../levels/state.ts";
+import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
-import { boxKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
-import { poolOf, rulesOf } from "../../workloads/pool/state.ts";
+import { hostKey, placements, type PlacementRow } from "../../workloads/placement/state.ts";
+import { poolOf, poolRules } from "../../workloads/pool/state.ts";
 import { incarnationOf, contactOf } from "../../cluster/agent/contact.ts";
 import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
 import type { Guards } from "./guards.ts";
@@ -27,7 +27,7 @@ export function review(world: World, guards: Guards, node: string, now: number):
 
 /** What must happen in place of the fence's next act. */
 export function interruption(world: World, guards: Guards, node: string, row: FenceRow, now: number): FenceEvent | null {
-  const why = closureOf(world, node, row);
+  const why = findClosure(world, node, row);
   if (why !== null) return FenceClosed.of(node, { why });
   if (!pendingStates.includes(row.state)) return null;
   const held = guards.holdOf(node, row.cause);
@@ -37,18 +37,18 @@ export function interruption(world: World, guards: Guards, node: string, row: Fe
 }
 
 /** When its next level starts; Infinity while it waits for something else. */
-export function startOf(world: World, node: string, row: FenceRow): number {
+export function nextStartTime(world: World, node: string, row: FenceRow): number {
   if (!pendingStates.includes(row.state) || row.hold !== null) return Infinity;
-  return row.state === "unproven" && levelsOf(world, node).length === 0 ? Infinity : row.notBefore;
+  return row.state === "unproven" && effectiveFenceLevels(world, node).length === 0 ? Infinity : row.notBefore;
 }
 
 /** The singletons of a box that only a switch or a statement proves ended. */
 export const runningOn = (world: World, node: string, incarnation = incarnationOf(world, node)): readonly PlacementRow[] =>
-  world.by(placements, "singleton", boxKey(node, incarnation ?? -1)).flatMap(({ row }) => (row.whenCutOff === "run" ? row : []));
+  world.by(placements, "singleton", hostKey(node, incarnation ?? -1)).flatMap(({ row }) => (row.whenCutOff === "run" ? row : []));
 
 /** Whether a member's machine has come after the fence. A member has no incarnation that would tell. */
 export function hasNewMachine(world: World, node: string, { requested }: FenceRow): boolean {
-  const machine = world.get(instances, node);
+  const machine = world.get(cloudInstances, node);
   if (machine === undefined || machine.row.agent !== undefined || machine.index <= requested.index) return false;
   return ["wanted", "accepted", "running", "enrolled"].includes(machine.row.state);
 }
@@ -56,26 +56,26 @@ export function hasNewMachine(world: World, node: string, { requested }: FenceRo
 function request(world: World, node: string, now: number): FenceEvent | null {
   const agent = world.get(agents, node)?.row;
   if ((agent?.contact !== "suspected" && agent?.contact !== "lost") || !needsProof(world, node)) return null;
-  const notBefore = now + rulesOf(world, poolOf(world, agent.profile)).fenceAfterMs;
+  const notBefore = now + poolRules(world, poolOf(world, agent.profile)).fenceAfterMs;
   return FenceRequested.of(node, { cause: "silence", because: "it is silent", incarnation: agent.incarnation, notBefore });
 }
 
 /** A box is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons. */
 function needsProof(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
-  if (agent === undefined || !isJudged(agent)) return false;
-  const box = boxKey(node, agent.incarnation);
-  if (standingOf(agent) !== "active") return world.countBy(placements, "singleton", box) > 0;
+  if (agent === undefined || !isMonitored(agent)) return false;
+  const host = hostKey(node, agent.incarnation);
+  if (agentLifecycle(agent) !== "active") return world.countBy(placements, "singleton", host) > 0;
   // Only exclusive placements have volumes, which spares reading the rows of most nodes.
-  if (world.countBy(placements, "movable", box) > world.countBy(placements, "exclusive", node)) return true;
-  return world.by(placements, "movable", box).some(({ row }) => !isTiedByData(world, row));
+  if (world.countBy(placements, "movable", host) > world.countBy(placements, "exclusive", node)) return true;
+  return world.by(placements, "movable", host).some(({ row }) => !isTiedByData(world, row));
 }
 
-function closureOf(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
+function findClosure(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
   const { state, cause, incarnation } = row;
   if (isInherited(world, row.requested.index)) return "recovered";
   const outlasting = row.proof?.by === "lease" ? runningOn(world, node, incarnation).length : 0;
-  if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > outlasting)
+  if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", hostKey(node, incarnation)) > outlasting)
     return null;
   if (incarnation !== incarnationOf(world, node) || hasNewMachine(world, node, row)) return "replaced";
   const isPending = pendingStates.includes(state);

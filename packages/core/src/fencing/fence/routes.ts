@@ -3,15 +3,15 @@ import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
 import { LockFencing, SetFenceLevels, UnlockFencing } from "../levels/commands.ts";
 import { noSuchNode } from "../levels/decide.ts";
-import { Because, Levels } from "../levels/events.ts";
+import { Because, FenceLevels } from "../levels/events.ts";
 import { isNode, isSwitchable } from "../levels/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
 import { drillQuorum, QuorumDrill } from "./drill.ts";
-import { FenceShown, LevelsShown } from "./shapes.ts";
-import { isUnsettled, showFence, showLevels } from "./show.ts";
+import { FenceShown, FenceLevelsShown } from "./shapes.ts";
+import { isUnsettled, showFence, showFenceLevels } from "./show.ts";
 import { fences } from "./state.ts";
 
 const params = { node: Schema.String };
@@ -77,15 +77,15 @@ export const fenceRoutes = routeGroup("fences", "Proofs that a node's work has e
     ...read,
     path: "/v1/fences/{node}/levels",
     summary: "A node's levels, lock and watchdog",
-    success: LevelsShown,
-    read: (world, { params: { node } }) => (isSwitchable(world, node) ? showLevels(world, node) : noSuchNode(node)),
+    success: FenceLevelsShown,
+    read: (world, { params: { node } }) => (isSwitchable(world, node) ? showFenceLevels(world, node) : noSuchNode(node)),
   }),
   setLevels: route({
     ...write,
     method: "PUT",
     path: "/v1/fences/{node}/levels",
     summary: "Declare a node's levels; null brings back the defaults",
-    payload: Schema.Struct({ levels: Levels }),
+    payload: Schema.Struct({ levels: FenceLevels }),
     command: (_world, request) => SetFenceLevels.unparsed(request.params.node, request.payload),
   }),
 });

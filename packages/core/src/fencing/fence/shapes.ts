@@ -1,7 +1,7 @@
 /** Fences as the API shows them (docs/internals/fencing/fence-api.md). */
 import * as Schema from "effect/Schema";
 import { Fencing } from "../levels/events.ts";
-import { Level, LevelType } from "../levels/levels.ts";
+import { FenceLevel, FenceLevelType } from "../levels/levels.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { contacts } from "../../cluster/member/transitions.ts";
 import { Progress } from "../../workloads/placement/fence-progress.ts";
@@ -26,10 +26,10 @@ export const FenceShown = named(
     ...Progress.fields,
     hold: NullOr(Struct({ hold: Hold, evidence: Text })),
     /** The level that is being tried. */
-    level: NullOr(LevelType),
+    level: NullOr(FenceLevelType),
     nextTryAt: NullOr(Count),
     rounds: Count,
-    failures: Schema.Array(Struct({ level: LevelType, evidence: Text })),
+    failures: Schema.Array(Struct({ level: FenceLevelType, evidence: Text })),
     proof: NullOr(Struct({ by: Prover, evidence: Text, at: Count })),
     closed: NullOr(Closure),
     /** They start nowhere else without a proof. */
@@ -42,12 +42,12 @@ export const FenceShown = named(
 );
 export type FenceShown = typeof FenceShown.Type;
 
-export const LevelsShown = named(
+export const FenceLevelsShown = named(
   "FenceLevels",
   Struct({
     node: Text,
     /** Those in effect. */
-    levels: Schema.Array(Level),
+    levels: Schema.Array(FenceLevel),
     declared: Schema.Boolean,
     /** Levels were declared for an earlier box of this name, and are ignored. */
     outdated: Schema.Boolean,
@@ -55,4 +55,4 @@ export const LevelsShown = named(
     watchdog: NullOr(Struct({ timeoutMs: Count, virtual: Schema.Boolean })),
   }),
 );
-export type LevelsShown = typeof LevelsShown.Type;
+export type FenceLevelsShown = typeof FenceLevelsShown.Type;

@@ -1,13 +1,13 @@
 /** A node's fence and its levels for readers. */
 import { agents, isGone } from "../../cluster/agent/state.ts";
-import { declaredLevels, fencings, levelsOf } from "../levels/state.ts";
+import { declaredFenceLevels, fencings, effectiveFenceLevels } from "../levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { endsByFence, placements, type PlacementRow } from "../../workloads/placement/state.ts";
-import { hasLeft, poolOfNode, progressOf, strandedProgress } from "../../workloads/placement/fence-progress.ts";
+import { hasLeft, poolOfNode, describeFence, strandedProgress } from "../../workloads/placement/fence-progress.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
-import { runningOn, startOf } from "./review.ts";
-import type { FenceShown, LevelsShown } from "./shapes.ts";
+import { runningOn, nextStartTime } from "./review.ts";
+import type { FenceShown, FenceLevelsShown } from "./shapes.ts";
 import { fences } from "./state.ts";
 
 const never = {
@@ -33,10 +33,10 @@ export function showFence(world: World, node: string): FenceShown {
     isOpen(world, node) && state !== "proven"
       ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
       : stranded;
-  const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : progressOf(world, node);
+  const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : describeFence(world, node);
   // Also once it is closed: the fence of a node that speaks closes right after its proof.
   const runsOn = proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
-  const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
+  const nextTryAt = row === undefined || state === "acting" ? Infinity : nextStartTime(world, node, row);
   return {
     node,
     version,
@@ -67,11 +67,11 @@ export function showFence(world: World, node: string): FenceShown {
   };
 }
 
-export function showLevels(world: World, node: string): LevelsShown {
+export function showFenceLevels(world: World, node: string): FenceLevelsShown {
   const { levels = null, lock = null } = world.get(fencings, node)?.row ?? {};
-  const declared = declaredLevels(world, node) !== null;
+  const declared = declaredFenceLevels(world, node) !== null;
   const watchdog = world.get(agents, node)?.row.report?.state.watchdog ?? null;
-  return { node, levels: levelsOf(world, node), declared, outdated: !declared && levels !== null, lock, watchdog };
+  return { node, levels: effectiveFenceLevels(world, node), declared, outdated: !declared && levels !== null, lock, watchdog };
 }
 
 /** Its fence is open, or singletons wait for a statement. */

@@ -1,5 +1,5 @@
 /** The newest fence of a node. */
-import type { Level } from "../levels/levels.ts";
+import type { FenceLevel } from "../levels/levels.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { Cause, Closure, FenceEvent, Hold, Prover } from "./events.ts";
@@ -19,10 +19,10 @@ export interface FenceRow {
   /** Of the level that is being tried, or is next. */
   readonly position: number;
   /** The level that is being tried. `offAt`: the time of its first reading. */
-  readonly trying: { readonly level: Level["type"]; readonly ordered: boolean; readonly offAt: number | null } | null;
+  readonly trying: { readonly level: FenceLevel["type"]; readonly ordered: boolean; readonly offAt: number | null } | null;
   /** How often all levels have failed, and the newest failure at each position. */
   readonly rounds: number;
-  readonly failures: readonly { readonly level: Level["type"]; readonly evidence: string }[];
+  readonly failures: readonly { readonly level: FenceLevel["type"]; readonly evidence: string }[];
   readonly proof: { readonly by: typeof Prover.Type; readonly evidence: string; readonly at: number } | null;
   readonly closed: typeof Closure.Type | null;
 }

@@ -4,9 +4,9 @@
  * Invariant: a fence is proven only when the host can no longer do the work that then starts elsewhere: by two readings of "off", apart
  * in time, while the node is silent; or by the end of its lease. The guards are asked again right before the power is cut.
  */
-import { agents, isJudged, reportedIn } from "../../cluster/agent/state.ts";
-import type { LeaseLevel, PowerLevel } from "../levels/levels.ts";
-import { levelsOf } from "../levels/state.ts";
+import { agents, isMonitored, reportedIn } from "../../cluster/agent/state.ts";
+import type { LeaseFenceLevel, PowerFenceLevel } from "../levels/levels.ts";
+import { effectiveFenceLevels } from "../levels/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -16,12 +16,12 @@ import { contactOf, incarnationOf, memberContactOf } from "../../cluster/agent/c
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
-import { interruption, review, runningOn, startOf } from "./review.ts";
+import { interruption, review, runningOn, nextStartTime } from "./review.ts";
 import { fences, type FenceRow } from "./state.ts";
 import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
 
 /** A level that has started: a switch to use, or a time to wait. */
-export type Step = { readonly step: number } & ({ readonly power: PowerLevel } | { readonly waitMs: number });
+export type Step = { readonly step: number } & ({ readonly power: PowerFenceLevel } | { readonly waitMs: number });
 
 type Trying = FenceRow & { readonly trying: NonNullable<FenceRow["trying"]> };
 
@@ -32,14 +32,14 @@ export const stepRules = [
   }),
   commands.StartFenceLevel.decidedBy((world, { id }, { at }) => {
     const row = world.get(fences, id)?.row;
-    if (row === undefined || at < startOf(world, id, row)) return { events: [] };
+    if (row === undefined || at < nextStartTime(world, id, row)) return { events: [] };
     const instead = interruption(world, new Guards(world), id, row, at);
     if (instead !== null) return { events: [instead] };
-    const [level, step] = [levelsOf(world, id)[row.position], row.step + 1];
+    const [level, step] = [effectiveFenceLevels(world, id)[row.position], row.step + 1];
     if (level === undefined) return { events: [events.FenceUnproven.of(id, { notBefore: at + retryMs(row.rounds) })] };
     const started = events.FenceLevelStarted.of(id, { step, position: row.position, level: level.type });
     if (level.type !== "lease") return { events: [started], answer: { step, power: level } satisfies Step };
-    const waitMs = leaseObstacle(world, id, row) ?? leaseWaitOf(world, id, level);
+    const waitMs = leaseObstacle(world, id, row) ?? requiredLeaseWait(world, id, level);
     return typeof waitMs === "number"
       ? { events: [started], answer: { step, waitMs } satisfies Step }
       : { events: [started, events.FenceLevelFailed.of(id, { level: "lease", evidence: waitMs })] };
@@ -60,10 +60,10 @@ export const stepRules = [
   ),
   commands.RecordLeaseExpiry.decidedBy(
     inStep((world, { position }, { id, waitedMs }) => {
-      const level = levelsOf(world, id)[position];
+      const level = effectiveFenceLevels(world, id)[position];
       const failed = (evidence: string) => ({ events: [events.FenceLevelFailed.of(id, { level: "lease", evidence })] });
       if (level?.type !== "lease") return failed("its levels have changed");
-      const waitMs = leaseWaitOf(world, id, level);
+      const waitMs = requiredLeaseWait(world, id, level);
       if (typeof waitMs === "string") return failed(waitMs);
       if (waitedMs < waitMs) return failed("the timeout of its watchdog has grown");
       const ground = level.by === "watchdog" ? "a watchdog stands behind its deadman" : "its resources refuse older epochs";
@@ -81,17 +81,17 @@ export const stepRules = [
 /** A proof by the lease would end the search, so later switches get one round first. No more: other singletons wait for the lease. */
 function leaseObstacle(world: World, node: string, { cause, rounds, position }: FenceRow): string | null {
   if (cause === "healing") return "a lease does not show that its machine is off";
-  const hasLaterSwitch = levelsOf(world, node).some(({ type }, at) => at > position && type !== "lease");
+  const hasLaterDevice = effectiveFenceLevels(world, node).some(({ type }, at) => at > position && type !== "lease");
   // Nobody's power is cut for an instance that could not move, unless an operator asks.
   const counts = (row: PlacementRow): boolean => cause === "operator" || !isTiedByData(world, row);
-  const waiting = rounds === 0 && hasLaterSwitch ? runningOn(world, node).find(counts) : undefined;
+  const waiting = rounds === 0 && hasLaterDevice ? runningOn(world, node).find(counts) : undefined;
   return waiting === undefined ? null : `${waiting.workload}.${waiting.slot} runs on without a lease, so the switches go first`;
 }
 
 /** How long the node must be without a lease, or why that would prove nothing. */
-export function leaseWaitOf(world: World, node: string, { by }: LeaseLevel): number | string {
+export function requiredLeaseWait(world: World, node: string, { by }: LeaseFenceLevel): number | string {
   const agent = world.get(agents, node)?.row;
-  if (agent === undefined || !isJudged(agent)) return "it has no agent";
+  if (agent === undefined || !isMonitored(agent)) return "it has no agent";
   if (reportedIn(agent) !== currentGeneration(world)?.generation)
     return "it has not reported since the recovery, so the cluster before may still renew its lease";
   if (by === "epochs") return leaseProofMs(0);

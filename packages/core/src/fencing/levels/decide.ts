@@ -1,12 +1,12 @@
-import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { LockFencing, SetFenceLevels, UnlockFencing } from "./commands.ts";
 import { FencingRemoved, FencingSet, type Fencing } from "./events.ts";
-import { addressesOf, type Level } from "./levels.ts";
-import { declaredLevels, fencings, isProvided, isSwitchable, keyOf, machineOfNode, nodeOfMachine } from "./state.ts";
+import { deviceAddresses, type FenceLevel } from "./levels.ts";
+import { declaredFenceLevels, fencings, isProvided, isSwitchable, keyOf, machineOfNode, nodeOfMachine } from "./state.ts";
 
 const undeclared: Fencing = { levels: null, key: null, lock: null };
 
@@ -14,7 +14,8 @@ export const fencingRules = [
   SetFenceLevels.decidedBy((world, { id, levels }) =>
     isSwitchable(world, id) && !isProvided(world, id) && levels?.some(({ type }) => type === "provider") === true
       ? reject("conflict", `the cluster's provider cannot switch node ${id} off`, "declare its BMC or its outlets instead")
-      : (sharedSwitch(world, id, levels ?? []) ?? change(world, id, { levels, key: levels === null ? null : keyOf(world, id) })),
+      : (checkSharedDevice(world, id, levels ?? []) ??
+        change(world, id, { levels, key: levels === null ? null : keyOf(world, id) })),
   ),
   LockFencing.decidedBy((world, { id, because }, { actor }) => change(world, id, { lock: { by: actor.name, because } })),
   UnlockFencing.decidedBy((world, { id }) => change(world, id, { lock: null })),
@@ -24,10 +25,10 @@ export const noSuchNode = (node: string): Rejection =>
   reject("not_found", `there is no node ${node}`, "aether node list shows the nodes");
 
 /** A fence through it would cut a healthy node's power, and take that for a proof. */
-function sharedSwitch(world: World, node: string, levels: readonly Level[]): Rejection | null {
+function checkSharedDevice(world: World, node: string, levels: readonly FenceLevel[]): Rejection | null {
   const own = [node, machineOfNode(world, node), nodeOfMachine(world, node)];
-  for (const address of levels.flatMap(addressesOf)) {
-    const other = world.by(fencings, "switch", address).find(({ id }) => !own.includes(id) && usesLevels(world, id))?.id;
+  for (const address of levels.flatMap(deviceAddresses)) {
+    const other = world.by(fencings, "switch", address).find(({ id }) => !own.includes(id) && usesFenceLevels(world, id))?.id;
     if (other !== undefined)
       return reject(
         "conflict",
@@ -38,10 +39,10 @@ function sharedSwitch(world: World, node: string, levels: readonly Level[]): Rej
   return null;
 }
 
-function usesLevels(world: World, node: string): boolean {
+function usesFenceLevels(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
-  if (!isSwitchable(world, node) || declaredLevels(world, node) === null) return false;
-  return agent === undefined || standingOf(agent) === "active" || world.countBy(placements, "node", node) > 0;
+  if (!isSwitchable(world, node) || declaredFenceLevels(world, node) === null) return false;
+  return agent === undefined || agentLifecycle(agent) === "active" || world.countBy(placements, "node", node) > 0;
 }
 
 function change(world: World, id: string, changes: Partial<Fencing>): Decision {

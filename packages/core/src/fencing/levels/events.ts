@@ -2,14 +2,14 @@ import * as Schema from "effect/Schema";
 import { Sha256 } from "../../cluster/agent-token/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";
-import { Level, levelsMax } from "./levels.ts";
+import { FenceLevel, fenceLevelsMax } from "./levels.ts";
 
 export const Because = text(500).check(Schema.isPattern(/\S/, { expected: "a reason" }));
 /** Null: the defaults. Empty: only an operator's statement. */
-export const Levels = Schema.NullOr(listOf(Level, levelsMax));
+export const FenceLevels = Schema.NullOr(listOf(FenceLevel, fenceLevelsMax));
 
 export const Fencing = Schema.Struct({
-  levels: Levels,
+  levels: FenceLevels,
   /** Of the agent for which the levels were declared; null for a member without one. */
   key: Schema.NullOr(Sha256),
   lock: Schema.NullOr(Schema.Struct({ by: Schema.String, because: Because })),

@@ -5,11 +5,11 @@ import { between, matching, text } from "../../kernel/fields.ts";
 const optional = Schema.optionalKey;
 
 /** A password goes to an address that an operator chooses, and folders and stores also hold the secrets of other clusters and programs. */
-export const isSwitchSecret = (reference: string): boolean => /^\$\{secrets:(?:bmc|pdu|chassis)[/@#}]/.test(reference);
+export const isFenceDeviceSecret = (reference: string): boolean => /^\$\{secrets:(?:bmc|pdu|chassis)[/@#}]/.test(reference);
 
 /** The member that acts resolves it. */
 export const SecretReference = matching(/^\$\{secrets:[^\s{}]{1,256}\}$/, "a reference such as ${secrets:bmc/password}").check(
-  Schema.makeFilter((reference: string) => isSwitchSecret(reference) || "expected a secret under bmc/, pdu/ or chassis/"),
+  Schema.makeFilter((reference: string) => isFenceDeviceSecret(reference) || "expected a secret under bmc/, pdu/ or chassis/"),
 );
 
 /** Without `fingerprint` and `ca` the system's authorities check the certificate. */
@@ -25,7 +25,7 @@ export const httpsAccess = {
 const level = <const T extends string, const F extends Schema.Struct.Fields>(type: T, fields: F) =>
   Schema.Struct({ type: Schema.Literal(type), ...fields });
 
-export const PowerLevel = Schema.Union([
+export const PowerFenceLevel = Schema.Union([
   level("provider", {}),
   /** The path names the system; without one the service must have only one. */
   level("redfish", httpsAccess),
@@ -41,19 +41,19 @@ export const PowerLevel = Schema.Union([
   /** The node's labels `chassis` and `slot` say where it is. */
   level("chassis", {}),
 ]);
-export type PowerLevel = typeof PowerLevel.Type;
+export type PowerFenceLevel = typeof PowerFenceLevel.Type;
 
-export const LeaseLevel = level("lease", { by: Schema.Literals(["watchdog", "epochs"]) });
-export type LeaseLevel = typeof LeaseLevel.Type;
+export const LeaseFenceLevel = level("lease", { by: Schema.Literals(["watchdog", "epochs"]) });
+export type LeaseFenceLevel = typeof LeaseFenceLevel.Type;
 
-export const Level = Schema.Union([...PowerLevel.members, LeaseLevel]);
-export type Level = typeof Level.Type;
+export const FenceLevel = Schema.Union([...PowerFenceLevel.members, LeaseFenceLevel]);
+export type FenceLevel = typeof FenceLevel.Type;
 
-export const LevelType = Schema.Literals(["provider", "redfish", "ipmi", "outlet", "chassis", "lease"]);
-export const levelsMax = 8;
+export const FenceLevelType = Schema.Literals(["provider", "redfish", "ipmi", "outlet", "chassis", "lease"]);
+export const fenceLevelsMax = 8;
 
 /** The switches that a level names, spelled so that they can be compared. */
-export function addressesOf(one: Level): readonly string[] {
+export function deviceAddresses(one: FenceLevel): readonly string[] {
   const plain = ({ url }: { readonly url: string }) =>
     url
       .toLowerCase()

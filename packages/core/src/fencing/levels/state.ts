@@ -1,21 +1,21 @@
 /** How a node is fenced: what an operator has declared, or the defaults. */
 import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
-import { agents, isJudged, isMemberName, standingOf } from "../../cluster/agent/state.ts";
+import { agents, isMonitored, isMemberName, agentLifecycle } from "../../cluster/agent/state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { instances } from "../../cluster/cloud-instance/state.ts";
+import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import type { Fencing, FencingEvent } from "./events.ts";
-import { addressesOf, type Level } from "./levels.ts";
+import { deviceAddresses, type FenceLevel } from "./levels.ts";
 
 export const fencings: Table<Fencing, "secret" | "switch"> = {
   name: "fencing",
   indexes: {
     secret: ({ levels }) => [...new Set(JSON.stringify(levels).match(/(?<=\$\{secrets:)[^@#}]+/g))],
-    switch: ({ levels }) => [...new Set(levels?.flatMap(addressesOf))],
+    switch: ({ levels }) => [...new Set(levels?.flatMap(deviceAddresses))],
   },
 };
 
@@ -44,7 +44,7 @@ export const machineOfNode = (world: World, node: string): string | undefined =>
 export const keyOf = (world: World, node: string): string | null => world.get(agents, node)?.row.key ?? null;
 
 /** Its own, or else its machine's. Null also when they were declared for another box of this name. */
-export function declaredLevels(world: World, node: string): readonly Level[] | null {
+export function declaredFenceLevels(world: World, node: string): readonly FenceLevel[] | null {
   const row = world.get(fencings, node)?.row;
   if (row?.key === keyOf(world, node) && row.levels !== null) return row.levels;
   const machine = machineOfNode(world, node);
@@ -52,24 +52,28 @@ export function declaredLevels(world: World, node: string): readonly Level[] | n
   return ofMachine?.key === null ? ofMachine.levels : null;
 }
 
-export const levelsOf = (world: World, node: string): readonly Level[] =>
-  declaredLevels(world, node) ?? defaultLevels(world, node);
+export const effectiveFenceLevels = (world: World, node: string): readonly FenceLevel[] =>
+  declaredFenceLevels(world, node) ?? defaultFenceLevels(world, node);
 
-function defaultLevels(world: World, node: string): readonly Level[] {
-  const levels: Level[] = isProvided(world, node) ? [{ type: "provider" }] : [];
+function defaultFenceLevels(world: World, node: string): readonly FenceLevel[] {
+  const levels: FenceLevel[] = isProvided(world, node) ? [{ type: "provider" }] : [];
   if (world.get(agents, node)?.row.report?.state.watchdog?.virtual === false) levels.push({ type: "lease", by: "watchdog" });
   return levels;
 }
 
 /** Whether the cluster's provider can switch off the box that does the node's work. The local switch checks the agent's key itself. */
 export function isProvided(world: World, node: string): boolean {
-  const [member, agent, machine] = [world.get(members, node)?.row, world.get(agents, node)?.row, world.get(instances, node)?.row];
+  const [member, agent, machine] = [
+    world.get(members, node)?.row,
+    world.get(agents, node)?.row,
+    world.get(cloudInstances, node)?.row,
+  ];
   if (theCluster(world)?.row.provider === "local")
-    return member !== undefined || (agent !== undefined && isJudged(agent) && (agent.managed || isMemberName(node)));
+    return member !== undefined || (agent !== undefined && isMonitored(agent) && (agent.managed || isMemberName(node)));
   if (machine === undefined || machine.id === null) return false;
   if (machine.agent !== undefined) return agent?.token === tokenIdOf(machine.agent.hash);
   if (member === undefined) return false;
   // An operator can join any box under a member's name.
-  const mayWork = agent !== undefined && (standingOf(agent) === "active" || world.countBy(placements, "node", node) > 0);
+  const mayWork = agent !== undefined && (agentLifecycle(agent) === "active" || world.countBy(placements, "node", node) > 0);
   return !mayWork || agent.address === parseAddress(machine.address ?? member.address ?? "")?.host;
 }

@@ -25,7 +25,7 @@ import {
   type BootOrder,
 } from "./events.ts";
 import { settlesAt } from "./settling.ts";
-import { isPending, powers, switchesOf, type PowerRow } from "./state.ts";
+import { isPending, powers, powerFenceLevels, type PowerRow } from "./state.ts";
 
 /** A request that an outage has delayed must not surprise anybody. */
 const validMinutes = 10;
@@ -37,7 +37,7 @@ export const powerRules = [
   ),
   OrderPower.decidedBy(
     ofRequest((world, row, { id, level, evidence }, at) => {
-      const obstacle = obstacleOf(world, id, row, at);
+      const obstacle = findBlocker(world, id, row, at);
       return obstacle === undefined
         ? { events: [PowerOrdered.of(id, { level, evidence })], answer: true }
         : { events: [PowerFailed.of(id, { evidence: String(truncated(Evidence, obstacle)) })], answer: false };
@@ -63,7 +63,9 @@ function request(world: World, { actor, at }: DecideContext, id: string, action:
     const requested = PowerRequested.of(id, { action, incarnation: incarnationOf(world, id) });
     const until = at + validMinutes * 60_000;
     const taken = disrupts(world, id, action) ? takeBudget(world, { purpose: "power", node: id, by: actor.name, until }) : [];
-    return refusalOf(world, id, action) ?? { events: [requested, ...(boot ? [PowerBootChosen.of(id, { boot })] : []), ...taken] };
+    return (
+      validateOrder(world, id, action) ?? { events: [requested, ...(boot ? [PowerBootChosen.of(id, { boot })] : []), ...taken] }
+    );
   }
   if (row.action === action && isSameJson(row.boot, boot)) return { events: [] };
   const hint = `try again when it has ended; see: aether node power ${id} status`;
@@ -74,21 +76,21 @@ function request(world: World, { actor, at }: DecideContext, id: string, action:
 const disrupts = (world: World, node: string, action: Action): boolean =>
   action !== "on" && world.get(members, node)?.row.contact === "reachable";
 
-function obstacleOf(world: World, node: string, row: PowerRow, now: number): string | undefined {
+function findBlocker(world: World, node: string, row: PowerRow, now: number): string | undefined {
   if (row.action === "reset" && row.state === "ordered")
     return "the reset was interrupted and may have happened, so it is not repeated";
   if (row.incarnation !== incarnationOf(world, node)) return "another box has its name now";
   if (isInherited(world, row.requested.index)) return "the cluster has been recovered since the request";
   if (now > row.requested.at + validMinutes * 60_000) return `the request is older than ${validMinutes} minutes`;
-  return refusalOf(world, node, row.action)?.message;
+  return validateOrder(world, node, row.action)?.message;
 }
 
-export function refusalOf(world: World, node: string, action: Action): Rejection | null {
+export function validateOrder(world: World, node: string, action: Action): Rejection | null {
   if (!isSwitchable(world, node)) return noSuchNode(node);
   const refusal = (why: string, hint: string) => reject("conflict", `node ${node} cannot be switched: ${why}`, hint);
   const runs = nodeOfMachine(world, node);
   if (runs !== undefined) return refusal(`it is the machine of node ${runs}`, `use that name: aether node power ${runs} status`);
-  if (switchesOf(world, node).length === 0)
+  if (powerFenceLevels(world, node).length === 0)
     return refusal("it has no power switch", "declare one; see: aether fence levels --help");
   const held = new Guards(world).holdOf(node, "operator");
   if (held?.hold === "lock") return refusal(held.evidence, `unlock it first: aether fence unlock ${node}`);

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { Evidence } from "../fence/events.ts";
-import { LevelType } from "../levels/levels.ts";
+import { FenceLevelType } from "../levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, matching } from "../../kernel/fields.ts";
 import { imageUrl } from "./image-url.ts";
@@ -9,7 +9,7 @@ const first = { v: 1, level: 3 } as const;
 
 export const Action = Schema.Literals(["on", "off", "reset"]);
 export type Action = typeof Action.Type;
-export const reading = { level: LevelType, evidence: Evidence };
+export const reading = { level: FenceLevelType, evidence: Evidence };
 
 /** `incarnation`: of the agent; null for a member without one. */
 export const PowerRequested = defineEvent({

@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { LevelType } from "../levels/levels.ts";
+import { FenceLevelType } from "../levels/levels.ts";
 import { reject } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -19,7 +19,7 @@ export const PowerStatus = named(
     readBy: Schema.String,
     /** One for each level, in order. A lease has no `power`. */
     readings: Schema.Array(
-      Schema.Struct({ level: LevelType, usable: Schema.Boolean, power: Schema.NullOr(Power), evidence: Schema.String }),
+      Schema.Struct({ level: FenceLevelType, usable: Schema.Boolean, power: Schema.NullOr(Power), evidence: Schema.String }),
     ),
   }),
 );
@@ -34,7 +34,7 @@ export const PowerRequest = named(
     state: Schema.Literals(powerStates),
     since: Count,
     requested: Schema.Struct({ index: Count, at: Count, by: Schema.String }),
-    level: Schema.NullOr(LevelType),
+    level: Schema.NullOr(FenceLevelType),
     evidence: Schema.String,
   }),
 );

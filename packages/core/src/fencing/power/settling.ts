@@ -1,5 +1,5 @@
 /** The rows learn late what an order has done to a node. Until then the order counts for the guards of fences. */
-import { agents, isJudged } from "../../cluster/agent/state.ts";
+import { agents, isMonitored } from "../../cluster/agent/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { isPending, type PowerRow } from "./state.ts";
@@ -13,7 +13,7 @@ export function settlesAt(world: World, node: string, row: PowerRow): number {
   if (isPending(row) || !row.settling) return Infinity;
   const noticedAt = row.since + noticedMs + noticedMsPerAgent * world.count(agents);
   const agent = world.get(agents, node)?.row;
-  const listened = agent !== undefined && isJudged(agent) ? agent : undefined;
+  const listened = agent !== undefined && isMonitored(agent) ? agent : undefined;
   if ((listened ?? world.get(members, node)?.row)?.contact !== "reachable")
     return row.action === "off" ? noticedAt : row.since + bootMs;
   return (listened?.contactIndex ?? 0) > row.requested.index && row.action !== "off" ? row.since : noticedAt;

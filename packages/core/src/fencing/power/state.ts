@@ -1,6 +1,6 @@
 /** The newest request to switch a node. */
-import type { Level, PowerLevel } from "../levels/levels.ts";
-import { levelsOf } from "../levels/state.ts";
+import type { FenceLevel, PowerFenceLevel } from "../levels/levels.ts";
+import { effectiveFenceLevels } from "../levels/state.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { Action, BootOrder, PowerEvent } from "./events.ts";
@@ -14,7 +14,7 @@ export interface PowerRow {
   readonly since: number;
   readonly requested: { readonly index: number; readonly at: number; readonly by: string };
   readonly incarnation: number | null;
-  readonly level: Level["type"] | null;
+  readonly level: FenceLevel["type"] | null;
   readonly evidence: string;
   /** An order may have gone out, and the node's contact does not show its end yet. */
   readonly settling: boolean;
@@ -34,8 +34,8 @@ export const powers: Table<PowerRow, "is" | "down" | "booting"> = {
   due: (row) => (isPending(row) ? null : row.since + keptMs),
 };
 
-export const switchesOf = (world: World, node: string): readonly PowerLevel[] =>
-  levelsOf(world, node).filter((level) => level.type !== "lease");
+export const powerFenceLevels = (world: World, node: string): readonly PowerFenceLevel[] =>
+  effectiveFenceLevels(world, node).filter((level) => level.type !== "lease");
 
 export function evolvePower(
   row: PowerRow | undefined,

@@ -115,7 +115,7 @@ describe("the provider", () => {
 
   it("gives the first grant that fits, or says what it saw", () => {
     const shop = { group: "staff", role: "operator", tenant: "shop" } as const;
-    const choose = (groups: string[], wish = {}) => chooseGrant([...provider.grants, shop], "ann", groups, wish);
+    const choose = (groups: string[], requested = {}) => chooseGrant([...provider.grants, shop], "ann", groups, requested);
     expect(choose(["staff", "platform"])).toBe(platform);
     expect(choose(["staff", "platform"], { role: "viewer" })).toBe(staff);
     expect(choose(["staff"], { tenant: "shop" })).toBe(shop);

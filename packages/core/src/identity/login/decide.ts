@@ -5,7 +5,7 @@ import { reject, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { loginActorRefusal } from "../operator/decide.ts";
 import { loginName } from "../../kernel/person.ts";
-import { revokeTokensOf } from "../operator/tokens.ts";
+import { revokeTokensMadeBy } from "../operator/tokens.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
 import { EndLogins, ForgetLogins, RecordLogin, RemoveOidcProvider, SetOidcProvider } from "./commands.ts";
@@ -65,7 +65,7 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
     return sessions.some((session) => session.role === "operator" && stays(session)) ? [] : sessions.map(({ name }) => name);
   });
   return {
-    events: [...events, ...revokeTokensOf(world, leaving, at).events],
+    events: [...events, ...revokeTokensMadeBy(world, leaving, at).events],
     ended: events.reduce((sum, { issues }) => sum + issues.length, 0),
   };
 }
@@ -91,7 +91,7 @@ export const loginRules = [
     const issues = row.sessions.map((one) => one.issue).filter((one) => (issue ?? one) === one);
     const ended = issues.length === 0 ? [] : [LoginsEnded.of(id, { issues, reason })];
     // A logout names its certificate, and revokes nothing else.
-    const { events, answer } = revokeTokensOf(
+    const { events, answer } = revokeTokensMadeBy(
       world,
       issue === undefined ? [loginName(row.account, id), ...row.sessions.map(({ name }) => name)] : [],
       context.at,

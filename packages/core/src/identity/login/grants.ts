@@ -1,6 +1,6 @@
 /** From a person's groups to one role. */
 import { reject, type Rejection } from "../../kernel/command.ts";
-import type { Wish } from "./protocol.ts";
+import type { RequestedGrant } from "./protocol.ts";
 import type { Grant } from "./provider.ts";
 
 const groupsShownMax = 30;
@@ -11,10 +11,15 @@ export const isSameGrant = (a: Grant, b: Grant): boolean => a.group === b.group 
 export const roleText = ({ role, tenant }: Omit<Grant, "group">): string => (tenant === undefined ? role : `${role}@${tenant}`);
 
 /** The first grant for one of the groups that fits the wish. Groups are compared exactly. */
-export function chooseGrant(grants: readonly Grant[], account: string, groups: readonly string[], wish: Wish): Grant | Rejection {
+export function chooseGrant(
+  grants: readonly Grant[],
+  account: string,
+  groups: readonly string[],
+  requested: RequestedGrant,
+): Grant | Rejection {
   const own = new Set(groups);
   const held = grants.filter(({ group }) => own.has(group));
-  const chosen = held.find(({ role, tenant }) => (wish.role ?? role) === role && (wish.tenant ?? tenant) === tenant);
+  const chosen = held.find(({ role, tenant }) => (requested.role ?? role) === role && (requested.tenant ?? tenant) === tenant);
   if (chosen !== undefined) return chosen;
   if (held.length > 0) {
     const message = `${account} may log in only as ${[...new Set(held.map(roleText))].join(" or ")}`;

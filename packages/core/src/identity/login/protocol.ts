@@ -12,7 +12,7 @@ export const lifetimeMsMax = 12 * 3_600_000;
 export type Proof = { readonly code: string; readonly verifier: string; readonly port: number } | { readonly deviceCode: string };
 
 /** Narrows the choice among a person's grants. */
-export interface Wish {
+export interface RequestedGrant {
   readonly role?: PersonRole | undefined;
   readonly tenant?: string | undefined;
 }
@@ -34,7 +34,7 @@ export interface LoginSteps {
     };
   };
   readonly certificate: {
-    readonly request: Wish & { readonly publicKey: string; readonly proof: Proof };
+    readonly request: RequestedGrant & { readonly publicKey: string; readonly proof: Proof };
     readonly answer: Issued | { readonly pending: true; readonly slowDown: boolean };
   };
 }

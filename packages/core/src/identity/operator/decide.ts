@@ -7,7 +7,7 @@ import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
 import { addLine, dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
 import { operators } from "./state.ts";
-import { revokeTokensOf } from "./tokens.ts";
+import { revokeTokensMadeBy } from "./tokens.ts";
 import { accessRefusal, allOperators, operatorOf, actorRefusal } from "../../cluster/cluster/access.ts";
 
 /** Revoked names count: their rows are what refuses them. */
@@ -63,7 +63,7 @@ export function decideRevoke(
   if (row === undefined) return reject("not_found", `there is no operator ${id}`, "aether operator list shows the names");
   if (loginIdOf(context.actor.name) !== undefined && isLastOperator(world, id, context.at))
     return reject("conflict", `${id} is the last operator who needs no login`, `${id} can add another: aether operator add NAME`);
-  const { events, answer } = revokeTokensOf(world, [id], context.at);
+  const { events, answer } = revokeTokensMadeBy(world, [id], context.at);
   const revoked = row.revoked === null ? [OperatorRevoked.of(id, { reason })] : [];
   return actorRefusal(world, context) ?? { events: [...revoked, ...events], ...(events.length > 0 && { answer }) };
 }

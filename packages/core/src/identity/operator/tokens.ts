@@ -14,7 +14,7 @@ export interface RevokedTokens {
   readonly imageTokens: readonly string[];
 }
 
-export function revokeTokensOf(
+export function revokeTokensMadeBy(
   world: World,
   names: readonly string[],
   at: number,

@@ -17,9 +17,9 @@ import {
   StartRotation,
 } from "./commands.ts";
 import { rotationController } from "./controller.ts";
-import { holdersOf } from "./holders.ts";
+import { findPendingHolders } from "./holders.ts";
 import { lastRotation, type RotationRow } from "./state.ts";
-import { duties, phases, rotationTransitions, secretFault } from "./transitions.ts";
+import { phaseRoles, phases, rotationTransitions, secretFault } from "./transitions.ts";
 
 const ca = (n: number) => ({ pin: String(n).padStart(32, "0"), certificate: `CA ${n}` });
 const keyId = "c".repeat(16);
@@ -51,7 +51,7 @@ function cluster() {
         bench.try(command, leader);
     return row().phase;
   };
-  const holders = () => Array.from(holdersOf(bench.world, row(), bench.now), ({ kind, name }) => `${kind}:${name}`);
+  const holders = () => Array.from(findPendingHolders(bench.world, row(), bench.now), ({ kind, name }) => `${kind}:${name}`);
   return { bench, happen, row, receipt, step, holders };
 }
 
@@ -169,7 +169,7 @@ describe("a rotation of the cluster secret", () => {
   it("lets members of neighbouring phases accept each other and what the other signs", () => {
     for (const phase of phases)
       for (const next of Object.values(rotationTransitions[phase])) {
-        const [a, b] = [duties[phase], duties[next]];
+        const [a, b] = [phaseRoles[phase], phaseRoles[next]];
         expect(a.trusts, `${phase} ${next}`).toEqual(expect.arrayContaining([b.shows, b.signs]));
         expect(b.trusts, `${phase} ${next}`).toEqual(expect.arrayContaining([a.shows, a.signs]));
       }

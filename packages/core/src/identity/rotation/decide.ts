@@ -8,7 +8,7 @@ import { OperatorRevoked } from "../operator/events.ts";
 import { operatorOf, actorRefusal } from "../../cluster/cluster/access.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { awaitsBudget, holdersOf, isHeld } from "./holders.ts";
+import { awaitsBudget, findPendingHolders, isHeld } from "./holders.ts";
 import { hasReceipt, isBeyondReach, lastRotation, overlapUntil, runningRotation } from "./state.ts";
 import { rotationTransitions } from "./transitions.ts";
 
@@ -46,7 +46,7 @@ function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Ty
   if (row?.number !== command.number || row.phase !== command.from || phase === undefined || isHeld(world, row, at))
     return nothing;
   if (awaitsBudget(world, row)) return nothing;
-  const holders = [...holdersOf(world, row, at)];
+  const holders = [...findPendingHolders(world, row, at)];
   // Bootstrap's certificates, of issue 0, come back with the new secret; a revocation would refuse them for good.
   const revoked = holders
     .filter(({ kind, name }) => kind === "person" && operatorOf(world, name)?.issue !== 0)

@@ -19,7 +19,7 @@ export interface Holder {
 }
 
 /** Everybody whose receipt is missing, the cheapest to find first. */
-export function* holdersOf(world: World, row: RotationRow, now: number): Generator<Holder> {
+export function* findPendingHolders(world: World, row: RotationRow, now: number): Generator<Holder> {
   if (!isRunning(row.phase)) return;
   yield* memberHolders(world, row);
   const sealed = row.phase === "reissuing" || row.phase === "switching" ? countSealedBy(world, row.previousKeyId) : 0;
@@ -56,7 +56,7 @@ export function isHeld(world: World, row: RotationRow, now: number): boolean {
   // Spares the walk through thousands of agents while the overlap lasts.
   const lacksAgents = world.countBy(rotationReceipts, "agents", String(row.number)) < world.countBy(agents, "standing", "active");
   if (row.phase === "reissuing" && !row.overlapEnded && lacksAgents) return true;
-  for (const { required } of holdersOf(world, row, now)) if (required || !row.overlapEnded) return true;
+  for (const { required } of findPendingHolders(world, row, now)) if (required || !row.overlapEnded) return true;
   return false;
 }
 

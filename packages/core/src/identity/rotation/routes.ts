@@ -6,7 +6,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { AbortRotation, EndRotationOverlap } from "./commands.ts";
 import { Ca, namedMax, Overlap, PhaseName } from "./events.ts";
-import { holdersOf } from "./holders.ts";
+import { findPendingHolders } from "./holders.ts";
 import { lastRotation, overlapUntil, rotationId } from "./state.ts";
 
 const Holder = Schema.Struct({
@@ -43,7 +43,7 @@ export const NextKey = Schema.Struct({ secret: Schema.optionalKey(Schema.String)
 function showRotation(world: World, now: number): RotationShown | null {
   const row = lastRotation(world);
   if (row === undefined) return null;
-  const holders = [...holdersOf(world, row, now)].toSorted((a, b) => Number(b.required) - Number(a.required));
+  const holders = [...findPendingHolders(world, row, now)].toSorted((a, b) => Number(b.required) - Number(a.required));
   const { previousKeyId: _keyId, ...shown } = row;
   return { ...shown, overlapUntil: overlapUntil(row), holders: { count: holders.length, first: holders.slice(0, namedMax) } };
 }

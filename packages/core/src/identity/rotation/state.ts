@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { recoveredAt } from "../../cluster/cluster/access.ts";
 import type { Ca, RotationEvent, RotationReceiptRecorded } from "./events.ts";
-import { duties, isRunning, rotationTransitions, type Phase } from "./transitions.ts";
+import { phaseRoles, isRunning, rotationTransitions, type Phase } from "./transitions.ts";
 
 export type CaRecord = typeof Ca.Type;
 
@@ -34,7 +34,7 @@ export const overlapUntil = (row: RotationRow): number | null =>
 
 /** Whether a member that has only the CA `pin` cannot go on. Until members switch, `--resume` can give the new secret to one of the old CA. */
 export const isBeyondReach = (row: RotationRow, pin: string): boolean =>
-  isRunning(row.phase) && pin !== row.next.pin && (pin !== row.previous.pin || duties[row.phase].shows === "next");
+  isRunning(row.phase) && pin !== row.next.pin && (pin !== row.previous.pin || phaseRoles[row.phase].shows === "next");
 
 export const rotations: Table<RotationRow> = { name: "rotation", due: overlapUntil };
 

@@ -18,7 +18,7 @@ export const isRunning = (phase: Phase): boolean => rotationTransitions[phase].a
 
 export type Side = "previous" | "next";
 
-export interface Duties {
+export interface PhaseRoles {
   /** Signs the certificates of agents and people, and seals secrets. */
   readonly signs: Side;
   /** Has signed the certificate that the member shows. */
@@ -28,7 +28,7 @@ export interface Duties {
 }
 
 /** What a member does in each phase. Members are at most one phase apart, and neighbours accept each other. */
-export const duties: Readonly<Record<Phase, Duties>> = {
+export const phaseRoles: Readonly<Record<Phase, PhaseRoles>> = {
   distributing: { signs: "previous", shows: "previous", trusts: ["previous", "next"] },
   reissuing: { signs: "next", shows: "previous", trusts: ["previous", "next"] },
   switching: { signs: "next", shows: "next", trusts: ["next", "previous"] },

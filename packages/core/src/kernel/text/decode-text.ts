@@ -33,7 +33,7 @@ export function decodeText(bytes: Uint8Array): DecodedText {
   const known = signatures.find(([start]) => first.startsWith(start));
   if (known !== undefined) return whole(`this file is ${known[1]}`, "save it as plain text, in UTF-8");
   if (startsWith(bytes, 0xff, 0xfe, 0, 0) || startsWith(bytes, 0, 0, 0xfe, 0xff)) return whole("this file is UTF-32", saveAsUtf8);
-  const wide = wideEncodingOf(bytes);
+  const wide = detectWideEncoding(bytes);
   if (wide !== null) return decodeWide(bytes, wide);
   const text = decodeStrictly("utf-8", bytes);
   return text === null ? { fault: legacyFault(bytes) } : { text };
@@ -54,7 +54,7 @@ type Wide = "utf-16le" | "utf-16be";
  * UTF-16 tells itself by its mark. Without one, by zero bytes: no text has a character 0, so zeros at every other place only are the high
  * halves of letters.
  */
-function wideEncodingOf(bytes: Uint8Array): Wide | null {
+function detectWideEncoding(bytes: Uint8Array): Wide | null {
   if (startsWith(bytes, 0xff, 0xfe)) return "utf-16le";
   if (startsWith(bytes, 0xfe, 0xff)) return "utf-16be";
   const zeros = [0, 0];

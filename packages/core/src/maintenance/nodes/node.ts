@@ -1,13 +1,13 @@
 /** A node as the API shows it: the member and the agent of one name. */
 import * as Schema from "effect/Schema";
 import { Profile } from "../../kernel/labels.ts";
-import { agents, reportedIn, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
+import { agents, reportedIn, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { contacts, duties } from "../../cluster/member/transitions.ts";
 
-const standing = {
+const statusFields = {
   address: Schema.NullOr(Schema.String),
   duty: Schema.Literals(duties),
   contact: Schema.Literals(contacts),
@@ -18,7 +18,7 @@ const standing = {
 const AgentAnswer = named(
   "Agent",
   Schema.Struct({
-    ...standing,
+    ...statusFields,
     ...Profile.fields,
     /** Of its drain: what still runs then is stopped. */
     deadline: Schema.optionalKey(Count),
@@ -44,7 +44,7 @@ export const NodeAnswer = named(
     name: Schema.String,
     roles: Schema.Array(Schema.Literals(["member", "agent"])),
     member: Count,
-    ...standing,
+    ...statusFields,
     retired: Schema.Array(Schema.Struct({ member: Count, why: Schema.String })),
     version: Count,
     index: Count,
@@ -84,7 +84,7 @@ export function showNode(world: Pick<World, "get">, name: string): NodeAnswer | 
 
 /** A silent agent that last ran nothing does not keep its member from being drained. */
 const holdsDrain = (row: AgentRow): boolean =>
-  standingOf(row) === "active" &&
+  agentLifecycle(row) === "active" &&
   row.duty !== "decommissioned" &&
   (row.contact === "reachable" || (row.report?.state.running ?? 0) > 0);
 

@@ -1,10 +1,10 @@
 /** Which lost member gets a new machine next. */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
-import { healingStepOf } from "../../fencing/fence/healing.ts";
+import { nextHealingStep } from "../../fencing/fence/healing.ts";
 import { FenceRequested } from "../../fencing/fence/events.ts";
 import { isProvided } from "../../fencing/levels/state.ts";
-import { instances, type InstanceRow } from "../../cluster/cloud-instance/state.ts";
+import { cloudInstances, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { hasSingleton } from "../../cluster/member/holdings.ts";
@@ -12,7 +12,7 @@ import { quorumWithout } from "../../cluster/member/quorum.ts";
 import { hasJoined, type NodeRow } from "../../cluster/member/state.ts";
 
 /** Since when it is lost, to this leader's knowledge, and has had its chance to come back. */
-export const lostSince = ({ at }: Stored, row: InstanceRow | undefined, leadingSince: number): number =>
+export const lostSince = ({ at }: Stored, row: CloudInstanceRow | undefined, leadingSince: number): number =>
   Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
 
 /** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
@@ -31,7 +31,7 @@ export function nextToHeal(
   healAfterMs: number,
   now: number,
 ): string | null {
-  const rowOf = (node: string): InstanceRow | undefined => world.get(instances, node)?.row;
+  const rowOf = (node: string): CloudInstanceRow | undefined => world.get(cloudInstances, node)?.row;
   const staying = nodes.filter(({ row }) => isStaying(row) && hasJoined(row));
   const halfway = staying.find(({ id, row }) => {
     const state = rowOf(id)?.state;
@@ -50,10 +50,10 @@ export function nextToHeal(
 }
 
 /** Such a member does not keep the others waiting. A machine that is gone needs no fence, but the guards hold for it too. */
-function isHeld(world: World, node: string, { state }: InstanceRow): boolean {
+function isHeld(world: World, node: string, { state }: CloudInstanceRow): boolean {
   if (!healsByFence(world)) return false;
   const guards = new Guards(world);
-  if (state === "enrolled") return healingStepOf(world, guards, node) === "held";
+  if (state === "enrolled") return nextHealingStep(world, guards, node) === "held";
   // Its singletons need their proof from the machine that they ran on.
   return guards.holdOf(node, "healing") !== null || (isProvided(world, node) && hasSingleton(world, node));
 }

@@ -1,5 +1,5 @@
 /** Where the next machine goes: the wanted size in the emptiest zone that has not refused it, then the next size. */
-import type { InstanceRow, Tried } from "../../cluster/cloud-instance/state.ts";
+import type { CloudInstanceRow, Tried } from "../../cluster/cloud-instance/state.ts";
 
 export interface Places {
   /** In the order in which they are preferred. */
@@ -10,7 +10,7 @@ export interface Places {
 /** Whether there is a place that has not refused this machine, besides the one that does now. */
 export const hasOtherPlace = (
   places: Places,
-  row: Pick<InstanceRow, "tried"> | undefined,
+  row: Pick<CloudInstanceRow, "tried"> | undefined,
   here: { readonly zone: string; readonly size: string },
 ): boolean => choosePlace(places, [...(row?.tried ?? []), here], new Map()) !== null;
 

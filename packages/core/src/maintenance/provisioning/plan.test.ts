@@ -2,10 +2,10 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { choosePlace } from "./place.ts";
-import { planFleet, roomAgainMs, windowMs, type Act } from "./plan.ts";
+import { planProvisioning, roomAgainMs, windowMs, type Act } from "./plan.ts";
 import { ModelledCloud, type Mishap } from "./testing/modelled-cloud.ts";
 
-const plan = (cloud: ModelledCloud): readonly Act[] => planFleet(cloud, cloud.settings, cloud.now);
+const plan = (cloud: ModelledCloud): readonly Act[] => planProvisioning(cloud, cloud.settings, cloud.now);
 const words = (acts: readonly Act[]): readonly string[] =>
   acts.map((act) => (act.do === "say" ? `${act.command.type} ${act.command.id}` : `${act.call} ${act.node}`));
 
@@ -37,7 +37,7 @@ describe("a fleet that is as it should be", () => {
     const { world } = readyCluster(3);
     const settings = { zones: ["a"], sizes: ["s"], healAfterMs: 1 };
     world.apply([{ type: "NodeLost", v: 1, id: "n3" }]);
-    expect(planFleet({ world, seen: new Map(), leadingSince: 0 }, settings, 1e12)).toEqual([]);
+    expect(planProvisioning({ world, seen: new Map(), leadingSince: 0 }, settings, 1e12)).toEqual([]);
   });
 });
 

@@ -4,7 +4,7 @@
  */
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { RecordGone, RecordInstance, RemoveInstance, StopInstance, WantInstance } from "../../cluster/cloud-instance/commands.ts";
-import { instances, type InstanceRow } from "../../cluster/cloud-instance/state.ts";
+import { cloudInstances, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { Stored, World } from "../../kernel/world.ts";
@@ -17,10 +17,10 @@ import { agents } from "../../cluster/agent/state.ts";
 import { carriesAgent, isExpectedAgent } from "../../cluster/cloud-instance/agent-machine.ts";
 import { ReplaceFencedMachine, RequestHealingFence } from "../../fencing/fence/commands.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
-import { healingStepOf } from "../../fencing/fence/healing.ts";
+import { nextHealingStep } from "../../fencing/fence/healing.ts";
 import { healsByFence, lostSince, isStaying, nextToHeal } from "./heal.ts";
 
-export interface FleetSettings {
+export interface ProvisioningSettings {
   /** In the order in which they are preferred; never empty. */
   readonly zones: readonly string[];
   readonly sizes: readonly string[];
@@ -45,7 +45,7 @@ export interface Observation {
   readonly absentSince: number | null;
 }
 
-export interface FleetFacts {
+export interface ProvisioningFacts {
   readonly world: World;
   /** By node. */
   readonly seen: ReadonlyMap<string, Observation>;
@@ -65,7 +65,7 @@ interface Known extends Subject {
 }
 
 export type Call =
-  | (Subject & { readonly call: "ensure"; readonly zone: string; readonly size: string } & Pick<InstanceRow, "agent">)
+  | (Subject & { readonly call: "ensure"; readonly zone: string; readonly size: string } & Pick<CloudInstanceRow, "agent">)
   | (Known & { readonly call: "stop" | "delete" })
   /** `dial`: whether its daemon is to be looked for as well. */
   | (Known & { readonly call: "look"; readonly dial?: boolean })
@@ -77,9 +77,9 @@ export type Act = { readonly do: "say"; readonly command: Command } | ({ readonl
 /** Two looks that find nothing must be this far apart, because lists and reads of a vendor may lag. */
 export const windowMs = 30_000;
 /** While a machine is waited for: at first often, and a tenth of its age later on. */
-const lookEvery = (ageMs: number): number => Math.min(10_000, Math.max(1_000, ageMs / 10));
+const pollIntervalMs = (ageMs: number): number => Math.min(10_000, Math.max(1_000, ageMs / 10));
 /** While it is enrolled, which is tried again and again: is it still there? */
-const lookEnrollingMs = 120_000;
+const pollEnrollingMs = 120_000;
 /** From the vendor's yes to a machine that runs. */
 export const runningWithinMs = 900_000;
 /** From running to enrolled: a first boot loads and unpacks the bundle. */
@@ -100,7 +100,7 @@ export interface NodePlan {
 }
 
 /** The acts for all nodes. Pure. `now` is cluster time. */
-export const planFleet = (facts: FleetFacts, settings: FleetSettings, now: number): readonly Act[] =>
+export const planProvisioning = (facts: ProvisioningFacts, settings: ProvisioningSettings, now: number): readonly Act[] =>
   planNodes(facts, settings, now, "all").flatMap(({ act }) => act ?? []);
 
 /**
@@ -108,13 +108,13 @@ export const planFleet = (facts: FleetFacts, settings: FleetSettings, now: numbe
  * plans for all of them.
  */
 export function planNodes(
-  facts: FleetFacts,
-  settings: FleetSettings,
+  facts: ProvisioningFacts,
+  settings: ProvisioningSettings,
   now: number,
   names: readonly string[] | "all",
 ): readonly NodePlan[] {
   const { world } = facts;
-  if (!managesInstances(world)) return [];
+  if (!managesCloudInstances(world)) return [];
   const named = names === "all" ? allNames(world) : names;
   const others = named.filter((name) => world.get(members, name) === undefined).toSorted();
   const withMembers = names === "all" || others.length < named.length;
@@ -128,11 +128,11 @@ export function planNodes(
 }
 
 const allNames = (world: World): readonly string[] => [
-  ...new Set([...world.all(instances), ...world.by(agents, "standing", "expected")].map(({ id }) => id)),
+  ...new Set([...world.all(cloudInstances), ...world.by(agents, "standing", "expected")].map(({ id }) => id)),
 ];
 
 /** Until the cluster is ready, bootstrap makes the machines. */
-export function managesInstances(world: World): boolean {
+export function managesCloudInstances(world: World): boolean {
   const cluster = theCluster(world)?.row;
   return cluster !== undefined && isCloud(cluster.provider) && cluster.state === "ready";
 }
@@ -140,8 +140,8 @@ export function managesInstances(world: World): boolean {
 class Planner {
   readonly #world: World;
   readonly #guards: Guards;
-  readonly #seen: FleetFacts["seen"];
-  readonly #settings: FleetSettings;
+  readonly #seen: ProvisioningFacts["seen"];
+  readonly #settings: ProvisioningSettings;
   readonly #now: number;
   readonly #healed: string | null;
   readonly #leadingSince: number;
@@ -155,8 +155,8 @@ class Planner {
   #nextAt = Infinity;
 
   constructor(
-    { world, seen, leadingSince, steadySince = leadingSince }: FleetFacts,
-    settings: FleetSettings,
+    { world, seen, leadingSince, steadySince = leadingSince }: ProvisioningFacts,
+    settings: ProvisioningSettings,
     now: number,
     healed: string | null,
   ) {
@@ -171,14 +171,14 @@ class Planner {
     const { pace = 1 } = settings;
     this.#windowMs = windowMs * pace;
     this.#pace = pace;
-    this.#openIntents = world.countBy(instances, "state", "wanted");
+    this.#openIntents = world.countBy(cloudInstances, "state", "wanted");
     for (const index of ["zone", "agentZone"] as const)
-      for (const zone of settings.zones) this.#inZone[index].set(zone, world.countBy(instances, index, zone));
+      for (const zone of settings.zones) this.#inZone[index].set(zone, world.countBy(cloudInstances, index, zone));
   }
 
   plan(name: string): NodePlan {
     this.#nextAt = Infinity;
-    const [node, row] = [this.#world.get(members, name), this.#world.get(instances, name)?.row];
+    const [node, row] = [this.#world.get(members, name), this.#world.get(cloudInstances, name)?.row];
     const { healAfterMs } = this.#settings;
     if (healAfterMs !== null && node?.row.contact === "lost")
       this.#reached(lostSince(node, row, this.#steadySince) + healAfterMs);
@@ -192,7 +192,7 @@ class Planner {
     return this.#now >= at;
   }
 
-  #ofNode(node: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+  #ofNode(node: Stored<NodeRow>, row: CloudInstanceRow | undefined): Act | null {
     if (node.row.left) return this.#ofLeft(node, row);
     if (row === undefined || !mayLive(row.state)) return this.#ofMissing(node, row);
     switch (row.state) {
@@ -210,7 +210,7 @@ class Planner {
   }
 
   /** Also of a name that no node has any more. */
-  #ofAgent(name: string, row: InstanceRow | undefined): Act | null {
+  #ofAgent(name: string, row: CloudInstanceRow | undefined): Act | null {
     const isExpected = isExpectedAgent(this.#world, name);
     if (row === undefined || !mayLive(row.state)) return isExpected && row?.held !== true ? this.#wantAgent(name, row) : null;
     if (!isExpected && !carriesAgent(this.#world, row))
@@ -221,22 +221,22 @@ class Planner {
     return row.state === "enrolled" ? this.#healAgent(row) : this.#ofLeaving(row, row.why);
   }
 
-  #healAgent(row: InstanceRow): Act | null {
+  #healAgent(row: CloudInstanceRow): Act | null {
     const [agent, { healAfterMs }] = [this.#world.get(agents, row.node), this.#settings];
     if (healAfterMs === null || agent?.row.contact !== "lost" || !isStaying(agent.row)) return null;
     return this.#reached(lostSince(agent, row, this.#steadySince) + healAfterMs) ? this.#heal(row) : null;
   }
 
-  #heal({ node, attempt }: InstanceRow): Act | null {
-    const step = healingStepOf(this.#world, this.#guards, node);
-    if (step === "fence") return say(RequestHealingFence.of(node, { because: "it has been lost for longer than heal_after" }));
-    if (step === "replace") return say(ReplaceFencedMachine.of(node, { attempt }));
+  #heal({ node, attempt }: CloudInstanceRow): Act | null {
+    const step = nextHealingStep(this.#world, this.#guards, node);
+    if (step === "fence") return submit(RequestHealingFence.of(node, { because: "it has been lost for longer than heal_after" }));
+    if (step === "replace") return submit(ReplaceFencedMachine.of(node, { attempt }));
     // Guards, placements and volumes change without a change of this node's rows.
     this.#reached(this.#now + this.#windowMs);
     return null;
   }
 
-  #wantAgent(name: string, row: InstanceRow | undefined): Act | null {
+  #wantAgent(name: string, row: CloudInstanceRow | undefined): Act | null {
     if (this.#openIntents >= openIntentsMax) {
       this.#nextAt = this.#now + intentAgainMs * this.#pace;
       return null;
@@ -246,14 +246,14 @@ class Planner {
   }
 
   /** Its row stays until the machine is gone, so that a restart of the whole cluster does not forget it. */
-  #ofLeft({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+  #ofLeft({ id, row: node }: Stored<NodeRow>, row: CloudInstanceRow | undefined): Act | null {
     // a member without a row: there may be a machine that nobody has handed over
-    if (row === undefined) return hasJoined(node) ? null : say(ForgetNode.of(id, {}));
-    return mayLive(row.state) ? this.#ofLeaving(row, "its node has left") : say(ForgetNode.of(id, {}));
+    if (row === undefined) return hasJoined(node) ? null : submit(ForgetNode.of(id, {}));
+    return mayLive(row.state) ? this.#ofLeaving(row, "its node has left") : submit(ForgetNode.of(id, {}));
   }
 
   /** What was once wanted is made first, so that there is something that can be deleted and seen to be gone. */
-  #ofLeaving(row: InstanceRow, why: string): Act | null {
+  #ofLeaving(row: CloudInstanceRow, why: string): Act | null {
     if (!mayLive(row.state)) return null;
     const { node, attempt, state, id: instance } = row;
     if (instance === null) return ensure(row);
@@ -261,16 +261,16 @@ class Planner {
     const known = { node, attempt, instance };
     if (state === "removing") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "delete", ...known } : null;
     if (state === "stopping") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "stop", ...known } : null;
-    return say(RemoveInstance.of(node, { attempt, instance, why: state === "stopped" ? `${row.why}: it is stopped` : why }));
+    return submit(RemoveInstance.of(node, { attempt, instance, why: state === "stopped" ? `${row.why}: it is stopped` : why }));
   }
 
-  #ofMissing({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+  #ofMissing({ id, row: node }: Stored<NodeRow>, row: CloudInstanceRow | undefined): Act | null {
     if (!isStaying(node) || row?.held === true) return null;
     if (hasJoined(node) && (row === undefined || this.#healed !== id)) return null;
     return this.#want(id, row, { why: hasJoined(node) ? "its machine was lost" : "it is joining and has no machine" });
   }
 
-  #want(id: string, row: InstanceRow | undefined, intent: Pick<InstanceRow, "why" | "agent">): Act | null {
+  #want(id: string, row: CloudInstanceRow | undefined, intent: Pick<CloudInstanceRow, "why" | "agent">): Act | null {
     const inZone = this.#inZone[intent.agent === undefined ? "zone" : "agentZone"];
     const tried = row?.state === "refused" ? row.tried : [];
     const place = choosePlace(this.#settings, tried, inZone);
@@ -279,43 +279,43 @@ class Planner {
     inZone.set(zone, (inZone.get(zone) ?? 0) + 1);
     this.#openIntents += 1;
     // The executor knows the digest of the specification and the hash of an agent's token, and fills them in.
-    return say(WantInstance.of(id, { attempt: (row?.attempt ?? 0) + 1, zone, size, spec: "", ...intent }));
+    return submit(WantInstance.of(id, { attempt: (row?.attempt ?? 0) + 1, zone, size, spec: "", ...intent }));
   }
 
-  #ofAccepted(row: InstanceRow): Act | null {
+  #ofAccepted(row: CloudInstanceRow): Act | null {
     const { node, attempt, id: instance, since } = row;
     if (instance === null) throw new Error(`the instance of ${node} is accepted and has no name`);
     if (this.#isGone(row)) return gone(row, "it ended before it ran");
     const observation = this.#observationOf(row);
     if (observation?.state === "running" && observation.address !== "")
-      return say(RecordInstance.of(node, { attempt, step: "running", instance, address: observation.address }));
-    const everyMs = lookEvery(this.#now - since) * this.#pace;
+      return submit(RecordInstance.of(node, { attempt, step: "running", instance, address: observation.address }));
+    const everyMs = pollIntervalMs(this.#now - since) * this.#pace;
     // An agent joins by itself, also while the vendor does not show that its machine runs.
-    if (carriesAgent(this.#world, row)) return this.#look(row, everyMs);
-    const remove = (why: string): Act => say(RemoveInstance.of(node, { attempt, instance, why }));
+    if (carriesAgent(this.#world, row)) return this.#poll(row, everyMs);
+    const remove = (why: string): Act => submit(RemoveInstance.of(node, { attempt, instance, why }));
     if (observation?.state === "failed" || observation?.state === "stopped")
       return remove(`it is ${observation.state} and has never run`);
     if (this.#hasWaited(row, runningWithinMs)) return remove(`it did not run within ${runningWithinMs / 60_000} minutes`);
-    return this.#look(row, everyMs);
+    return this.#poll(row, everyMs);
   }
 
-  /** `member` is null for an agent: nobody enrols it, it joins by itself. */
-  #ofRunning(row: InstanceRow, hasCome: boolean, member: number | null): Act | null {
+  /** `member` is null for an agent: nobody enrolls it, it joins by itself. */
+  #ofRunning(row: CloudInstanceRow, hasCome: boolean, member: number | null): Act | null {
     const { node: id, attempt, id: instance, address } = row;
     if (instance === null || address === null) throw new Error(`the instance of ${id} runs and has no name or address`);
     // it was enrolled and has come, though nobody was left to record that
-    if (hasCome) return say(RecordInstance.of(id, { attempt, step: "enrolled", instance }));
+    if (hasCome) return submit(RecordInstance.of(id, { attempt, step: "enrolled", instance }));
     if (this.#isGone(row)) return gone(row, "it ended before it was enrolled");
     const observation = this.#observationOf(row);
-    const remove = (why: string): Act => say(RemoveInstance.of(id, { attempt, instance, why }));
+    const remove = (why: string): Act => submit(RemoveInstance.of(id, { attempt, instance, why }));
     if (observation?.state === "failed" || observation?.state === "stopped")
       return remove(`it is ${observation.state} and was never enrolled`);
     if (this.#hasWaited(row, enrolledWithinMs)) return remove(`it was not enrolled within ${enrolledWithinMs / 60_000} minutes`);
-    const look = this.#look(row, lookEnrollingMs * this.#pace);
+    const look = this.#poll(row, pollEnrollingMs * this.#pace);
     return look ?? (member === null ? null : { do: "call", call: "enrol", node: id, attempt, instance, address, member });
   }
 
-  #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: InstanceRow): Act | null {
+  #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: CloudInstanceRow): Act | null {
     const isOverdue = !hasJoined(node) && this.#hasWaited(row, joinedWithinMs);
     if (node.contact !== "lost" && !isOverdue) return null;
     if (this.#isGone(row)) return gone(row, "the vendor has none such any more");
@@ -323,11 +323,11 @@ class Planner {
     const isFresh = observation !== undefined && observation.state !== "absent" && this.#now - observation.at < this.#windowMs;
     // What answers is not dead, whatever keeps it from being heard: an operator is told of it, and its machine stays.
     if (this.#healed === id && isFresh && observation.isAwake !== true) {
-      if (healsByFence(this.#world)) return this.#heal(row) ?? this.#look(row, this.#windowMs, true);
+      if (healsByFence(this.#world)) return this.#heal(row) ?? this.#poll(row, this.#windowMs, true);
       const why = `its node was lost and it is still ${observation.state}`;
-      return say(StopInstance.of(id, { attempt: row.attempt, why }));
+      return submit(StopInstance.of(id, { attempt: row.attempt, why }));
     }
-    return this.#look(row, this.#windowMs, true);
+    return this.#poll(row, this.#windowMs, true);
   }
 
   #first(): { readonly zone: string; readonly size: string } {
@@ -338,17 +338,17 @@ class Planner {
   }
 
   /** Whether this leader has had so long to bring the row further. */
-  #hasWaited({ since }: InstanceRow, ms: number): boolean {
+  #hasWaited({ since }: CloudInstanceRow, ms: number): boolean {
     return this.#reached(Math.max(since, this.#leadingSince) + ms);
   }
 
   /** What was seen of the machine that the row is about. */
-  #observationOf({ node, id }: InstanceRow): Observation | undefined {
+  #observationOf({ node, id }: CloudInstanceRow): Observation | undefined {
     const observation = this.#seen.get(node);
     return observation?.instance === id ? observation : undefined;
   }
 
-  #isGone(row: InstanceRow): boolean {
+  #isGone(row: CloudInstanceRow): boolean {
     const observation = this.#observationOf(row);
     return (
       observation?.state === "absent" &&
@@ -358,12 +358,12 @@ class Planner {
   }
 
   /** Something absent is asked for again only after the window. */
-  #isDue(row: InstanceRow, everyMs: number): boolean {
+  #isDue(row: CloudInstanceRow, everyMs: number): boolean {
     const observation = this.#observationOf(row);
     return observation?.state !== "absent" || this.#reached(observation.at + everyMs);
   }
 
-  #look(row: InstanceRow, everyMs: number, dial = false): Act | null {
+  #poll(row: CloudInstanceRow, everyMs: number, dial = false): Act | null {
     const { node, attempt, id: instance } = row;
     const observation = this.#observationOf(row);
     const every = observation?.state === "absent" ? this.#windowMs : everyMs;
@@ -372,9 +372,9 @@ class Planner {
   }
 }
 
-const say = (command: Command): Act => ({ do: "say", command });
-const gone = ({ node, attempt }: InstanceRow, how: string): Act => say(RecordGone.of(node, { attempt, how }));
-const ensure = ({ node, attempt, zone, size, agent }: InstanceRow): Act => ({
+const submit = (command: Command): Act => ({ do: "say", command });
+const gone = ({ node, attempt }: CloudInstanceRow, how: string): Act => submit(RecordGone.of(node, { attempt, how }));
+const ensure = ({ node, attempt, zone, size, agent }: CloudInstanceRow): Act => ({
   do: "call",
   call: "ensure",
   node,

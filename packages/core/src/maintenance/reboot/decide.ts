@@ -1,4 +1,4 @@
-import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { reject, nothing, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
@@ -6,7 +6,7 @@ import { poolAmong, selectingPools } from "../../workloads/pool/state.ts";
 import { AdvanceReboot, CancelReboot, rebootNodesMax, ReportNodeReboot, RequestReboot } from "./commands.ts";
 import { NodeRebootAccepted, NodeRebootPlanned, RebootRequested } from "./events.ts";
 import { nodeReboots, reboots } from "./state.ts";
-import { answerMs, fail, obstacleOf, stepsOf, stop } from "./steps.ts";
+import { answerMs, fail, findBlocker, planSteps, stop } from "./steps.ts";
 
 export const noSuchReboot = (id: string): Rejection => reject("not_found", `there is no reboot ${id}`, "see: aether reboot list");
 
@@ -14,7 +14,7 @@ export const rebootRules = [
   RequestReboot.decidedBy((world, command, { at }) => {
     const { id, pool, atOnce = 1, drainMs = 3_600_000, bootMs = 900_000, healthyMs = 15_000, reason = "" } = command;
     if (world.get(reboots, id) !== undefined) return reject("conflict", `reboot ${id} exists`, `see: aether reboot show ${id}`);
-    const ofPool = pool === undefined ? [] : nodesOf(world, pool);
+    const ofPool = pool === undefined ? [] : selectPoolNodes(world, pool);
     const silent =
       command.skipSilent === true ? ofPool.filter(({ row }) => row.contact !== "reachable").map((one) => one.id) : [];
     const left = new Set(silent);
@@ -45,7 +45,7 @@ export const rebootRules = [
   }),
   AdvanceReboot.decidedBy((world, { id }, { at }) => {
     const reboot = world.get(reboots, id);
-    return reboot === undefined ? nothing : { events: stepsOf(world, reboot, at) };
+    return reboot === undefined ? nothing : { events: planSteps(world, reboot, at) };
   }),
 ];
 
@@ -59,7 +59,7 @@ export const nodeRebootRules = [
   }),
 ];
 
-function nodesOf(world: World, pool: string) {
+function selectPoolNodes(world: World, pool: string) {
   const selecting = selectingPools(world);
   return world
     .by(agents, "standing", "active")
@@ -69,14 +69,14 @@ function nodesOf(world: World, pool: string) {
 function incarnationToReboot(world: World, node: string): number | Rejection {
   const refusal = (why: string, hint: string) => reject("conflict", `node ${node} cannot be rebooted: ${why}`, hint);
   const agent = world.get(agents, node)?.row;
-  if (agent === undefined || standingOf(agent) !== "active")
+  if (agent === undefined || agentLifecycle(agent) !== "active")
     return agent === undefined && world.get(members, node) === undefined
       ? reject("not_found", `there is no node ${node}`, "aether node list shows the nodes")
       : refusal("it has no agent", `a power switch can reset it: aether node power ${node} reset`);
   const earlier = world.get(nodeReboots, node)?.row.reboot;
   if (earlier !== undefined && world.get(reboots, earlier)?.row.ended === null)
     return refusal(`it is part of reboot ${earlier}`, `follow that: aether reboot show ${earlier} --watch`);
-  const obstacle = obstacleOf(world, node, agent);
+  const obstacle = findBlocker(world, node, agent);
   if (obstacle !== null)
     return refusal(
       obstacle,

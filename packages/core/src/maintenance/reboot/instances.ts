@@ -1,7 +1,7 @@
 /** The instances that a reboot takes down, and waits for: the exclusive ones. A drain replaces the others before it stops them. */
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { candidateOf, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { instancesMax } from "./events.ts";
@@ -23,6 +23,6 @@ function isWanted(world: World, instance: string): boolean {
   const row = world.get(workloads, name)?.row;
   if (row === undefined || !wantsInstances(row)) return false;
   if (row.spec.type !== "daemon") return Number(slot) < row.spec.replicas;
-  const node = candidateOf(world, slot);
+  const node = findCandidate(world, slot);
   return node !== undefined && mismatch(node, row.spec.constraints) === null;
 }

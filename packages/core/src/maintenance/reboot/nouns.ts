@@ -12,7 +12,7 @@ import { nodeRebootRules, rebootRules } from "./decide.ts";
 import { nodeRebootEvents, rebootEvents } from "./events.ts";
 import { rebootRoutes } from "./routes.ts";
 import { evolveNodeReboot, evolveReboot, nodeReboots, reboots } from "./state.ts";
-import { stepsOf } from "./steps.ts";
+import { planSteps } from "./steps.ts";
 import { nodeRebootView } from "./view.ts";
 
 const controller: Controller = {
@@ -20,7 +20,7 @@ const controller: Controller = {
   watches: [reboots.name, nodeReboots.name, agents.name, members.name, placements.name, workloads.name, disruptions.name],
   reconcile: (world, { due }, now) =>
     [
-      ...world.by(reboots, "is", "open").filter((one) => stepsOf(world, one, now).length > 0),
+      ...world.by(reboots, "is", "open").filter((one) => planSteps(world, one, now).length > 0),
       ...due.filter(({ noun }) => noun === reboots.name),
     ].map(({ id }) => AdvanceReboot.of(id, {})),
 };

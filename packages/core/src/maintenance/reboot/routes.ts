@@ -46,7 +46,7 @@ const RebootAnswer = named(
 );
 export type RebootAnswer = typeof RebootAnswer.Type;
 
-function summaryOf(world: World, { id, row }: Stored<RebootRow>): RebootSummary {
+function summariseReboot(world: World, { id, row }: Stored<RebootRow>): RebootSummary {
   const { stopped, ended, reason, atOnce, requested } = row;
   const state = ended === null ? (stopped === null ? "running" : "stopping") : (stopped?.as ?? "done");
   const { total, done } = ended ?? countsOf(world, id);
@@ -64,7 +64,7 @@ export const rebootRoutes = routeGroup("reboots", "Rolling reboots of nodes.", {
     query: consistency,
     success: Schema.Struct({ reboots: Schema.Array(RebootSummary) }),
     read: (world) => ({
-      reboots: Array.from(world.all(reboots), (one) => summaryOf(world, one)).toSorted(
+      reboots: Array.from(world.all(reboots), (one) => summariseReboot(world, one)).toSorted(
         (a, b) => a.requested.index - b.requested.index,
       ),
     }),
@@ -84,7 +84,7 @@ export const rebootRoutes = routeGroup("reboots", "Rolling reboots of nodes.", {
         const { reboot: _reboot, incarnation: _incarnation, instances = [], ...shown } = row;
         return { name, ...shown, waitsFor: row.state === "resuming" ? missingAmong(world, instances) : [] };
       });
-      return { ...summaryOf(world, reboot), nodes };
+      return { ...summariseReboot(world, reboot), nodes };
     },
   }),
   request: route({

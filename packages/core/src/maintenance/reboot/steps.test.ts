@@ -5,7 +5,7 @@ import { AgentEvacuated } from "../../cluster/agent/events.ts";
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
 import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
 import { registry } from "../../registry.ts";
-import { workThatGoesOn } from "../restore/goes-on.ts";
+import { findOngoingWork } from "../restore/ongoing-work.ts";
 import { disruptionController } from "../disruption/decide.ts";
 import type { Command } from "../../kernel/command.ts";
 import { PlacementForgotten, PlacementReported } from "../../workloads/placement/events.ts";
@@ -288,13 +288,13 @@ describe.each(["a1", "n2"])("a restore and the reboot of %s", (node) => {
     const { fleet, before } = rebooting();
     const { things, kept } = planOf(fleet, before);
     expect([things, kept[0]?.why]).toEqual([[], `reboot ${id} has it drained; afterwards: aether node undrain ${node}`]);
-    expect(workThatGoesOn(fleet.bench.world)).toEqual([{ what: `reboot ${id} goes on`, command: `aether reboot cancel ${id}` }]);
+    expect(findOngoingWork(fleet.bench.world)).toEqual([{ what: `reboot ${id} goes on`, command: `aether reboot cancel ${id}` }]);
   });
 
   it("does not bring back the drain of a reboot that has ended, which nobody would end", () => {
     const { fleet } = rebooting();
     const during = backUp(fleet);
     fleet.until();
-    expect([planOf(fleet, during).things, workThatGoesOn(fleet.bench.world)]).toEqual([[], []]);
+    expect([planOf(fleet, during).things, findOngoingWork(fleet.bench.world)]).toEqual([[], []]);
   });
 });

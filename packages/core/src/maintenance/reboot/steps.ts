@@ -5,7 +5,7 @@
  * budget in the same entry, and only if the quorum can spare it. After a failure no further node begins.
  */
 import { AgentDrainCancelled, AgentDrainStarted } from "../../cluster/agent/events.ts";
-import { agents, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";
 import { isInherited, theCluster } from "../../cluster/cluster/state.ts";
 import { describeDisruption, disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
@@ -30,7 +30,7 @@ type Part = Stored<NodeRebootRow>;
 /** By then the rows show a member that has not started with its box. */
 const memberHealthyMs = 15_000;
 
-export function stepsOf(world: World, { id, row: reboot }: Stored<RebootRow>, now: number): Events {
+export function planSteps(world: World, { id, row: reboot }: Stored<RebootRow>, now: number): Events {
   if (reboot.ended !== null) return now < reboot.ended.at + keptMs ? [] : forget(world, id);
   const count = (state: NodeRebootState | "busy") => world.countBy(nodeReboots, "state", `${id}/${state}`);
   const parts = (state: NodeRebootState | "busy") => world.by(nodeReboots, "state", `${id}/${state}`);
@@ -95,9 +95,9 @@ function nextParts(world: World, queued: readonly Part[], room: number): readonl
 }
 
 function begin(world: World, part: Part, id: string, reboot: RebootRow, now: number): Events {
-  const agent = agentOf(world, part);
+  const agent = requireAgent(world, part);
   if (typeof agent === "string") return fail(world, part, agent);
-  const obstacle = obstacleOf(world, part.id, agent);
+  const obstacle = findBlocker(world, part.id, agent);
   if (obstacle !== null) return fail(world, part, obstacle);
   const member = world.get(members, part.id)?.row;
   const undrains = (member ?? agent).duty === "on-duty";
@@ -118,7 +118,7 @@ function begin(world: World, part: Part, id: string, reboot: RebootRow, now: num
 const drainReason = (id: string): string => `reboot ${id}`;
 
 /** Why the node may not go down now. It is asked at the request, before the drain, and before the order. */
-export function obstacleOf(world: World, node: string, agent: AgentRow): string | null {
+export function findBlocker(world: World, node: string, agent: AgentRow): string | null {
   const duty = (world.get(members, node)?.row ?? agent).duty;
   if (duty !== "on-duty" && !isDrained(duty)) return `it is ${dutyWord(duty)}`;
   if (agent.contact !== "reachable" || agent.report === null) return `its agent is ${agent.contact}`;
@@ -128,14 +128,14 @@ export function obstacleOf(world: World, node: string, agent: AgentRow): string 
   return new Guards(world).holdOf(node, "operator")?.evidence ?? null;
 }
 
-function agentOf(world: World, { id, row }: Part): AgentRow | string {
+function requireAgent(world: World, { id, row }: Part): AgentRow | string {
   const agent = world.get(agents, id)?.row;
   if (agent?.incarnation !== row.incarnation) return "another box has its name now";
-  return standingOf(agent) === "active" ? agent : agent.left ? "it has left the cluster" : "it was revoked";
+  return agentLifecycle(agent) === "active" ? agent : agent.left ? "it has left the cluster" : "it was revoked";
 }
 
 function stepOfNode(world: World, part: Part, reboot: RebootRow, now: number): Events {
-  const [{ id, row }, agent] = [part, agentOf(world, part)];
+  const [{ id, row }, agent] = [part, requireAgent(world, part)];
   if (typeof agent === "string") return fail(world, part, agent);
   const member = world.get(members, id)?.row;
   const [{ duty }, boot, isLate] = [member ?? agent, agent.report?.stamp.boot ?? "", now >= (row.until ?? Infinity)];
@@ -147,7 +147,7 @@ function stepOfNode(world: World, part: Part, reboot: RebootRow, now: number): E
       return isLate ? fail(world, part, `it was not drained within ${seconds(reboot.drainMs)}`) : [];
     const disruption = member === undefined ? undefined : disruptionOf(world);
     if (disruption !== undefined) return isLate ? fail(world, part, describeDisruption(disruption)) : [];
-    const obstacle = obstacleOf(world, id, agent);
+    const obstacle = findBlocker(world, id, agent);
     if (obstacle !== null) return fail(world, part, obstacle);
     const until = now + reboot.bootMs + Math.max(reboot.healthyMs, memberHealthyMs);
     const taken = member === undefined ? [] : takeBudget(world, { purpose: "reboot", node: id, by: reboot.requested.by, until });
@@ -184,7 +184,7 @@ const seconds = (ms: number): string => `${Math.round(ms / 1_000)} s`;
 
 /** Ends only the drain that this reboot began. A member's agent follows by itself. */
 function undrain(world: World, part: Part): Events {
-  const [agent, member] = [agentOf(world, part), world.get(members, part.id)?.row];
+  const [agent, member] = [requireAgent(world, part), world.get(members, part.id)?.row];
   const node = member ?? agent;
   if (!part.row.undrains || typeof node === "string" || !isDrained(node.duty) || node.reason !== drainReason(part.row.reboot))
     return [];

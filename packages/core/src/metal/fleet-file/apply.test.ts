@@ -18,7 +18,7 @@ import { DeclareWorkload } from "../../workloads/workload/commands.ts";
 import { disruptedWorkloads } from "../../workloads/workload/restore-impact.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { ApplyFleet } from "./commands.ts";
-import { fleetOf } from "./kinds.ts";
+import { readFleetSpec } from "./kinds.ts";
 import { planFleet } from "./plan.ts";
 import { machinesUsing } from "./references.ts";
 import { addArtifact, applyText, fleetIn } from "./testing/files.ts";
@@ -40,7 +40,7 @@ describe("applying", () => {
   it("is one entry, after which the file and its export plan nothing", () => {
     expect(bench.entries.at(-1)).toHaveLength(11);
     expect(bench.world.get(pools, "batch")?.row).toEqual({ ...defaultPool, cpuOvercommit: 2 });
-    for (const text of [example, exportFleet(fleetOf(bench.world), "toml")])
+    for (const text of [example, exportFleet(readFleetSpec(bench.world), "toml")])
       expect(plan(text, true)).toMatchObject({ changes: [], warnings: [] });
   });
 
@@ -96,14 +96,14 @@ describe("applying", () => {
     expect(faults("[classes]", true)).toEqual(
       ["class worker", "pool batch"].map((what) => `${what} cannot be removed: a machine uses it`),
     );
-    expect(machinesUsing(bench.world, fleetOf(bench.world), "diskPolicies", "ssd")).toBe(1);
+    expect(machinesUsing(bench.world, readFleetSpec(bench.world), "diskPolicies", "ssd")).toBe(1);
     const fixed = (serial: string) => faults(`[nodes.b]\nclass = "worker"\nserial = "${serial}"\naddress = "10.0.100.100"`);
     expect([fixed("LAB-7"), fixed("LAB-8")]).toEqual([[], ["10.0.100.100 is the address of worker-1"]]);
   });
 
   it("is not blocked by a pool that was removed by hand", () => {
     bench.try(RemovePool.of("batch", {}));
-    expect(faults(exportFleet(fleetOf(bench.world), "toml"), true)).toEqual([]);
+    expect(faults(exportFleet(readFleetSpec(bench.world), "toml"), true)).toEqual([]);
   });
 
   it.each([

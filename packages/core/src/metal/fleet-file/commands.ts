@@ -1,10 +1,10 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex } from "../../kernel/fields.ts";
-import { Fleet } from "./kinds.ts";
+import { FleetSpec } from "./kinds.ts";
 
 /** `prune`: remove every declared object that is not among `objects`. */
-export const planFields = { objects: Fleet, prune: Schema.Boolean };
+export const planFields = { objects: FleetSpec, prune: Schema.Boolean };
 export const applyFields = { ...planFields, revision: hex(16, 16) };
 
 /** It concerns many things, so its id is a constant. */

@@ -6,7 +6,7 @@
 import { isPaused } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { byName, type World } from "../../kernel/world.ts";
-import { kinds, objectText, specIn, specsIn, type Fleet } from "./kinds.ts";
+import { kinds, objectText, specIn, specsIn, type FleetSpec } from "./kinds.ts";
 import { profileOf } from "./references.ts";
 
 export interface Consent {
@@ -17,8 +17,8 @@ export interface Consent {
 }
 
 /** The automatic objects of `after` that would wipe something that nobody has agreed to. `world` has the rows of `before`. */
-export function newConsents(world: World, before: Fleet, after: Fleet): readonly Consent[] {
-  const reach = (fleet: Fleet, nodeClass: string) => {
+export function newConsents(world: World, before: FleetSpec, after: FleetSpec): readonly Consent[] {
+  const reach = (fleet: FleetSpec, nodeClass: string) => {
     const profile = profileOf(fleet, nodeClass);
     return profile && [specIn(fleet, "classes", nodeClass)?.minimum, specIn(fleet, "diskPolicies", profile.diskPolicy ?? "")];
   };
@@ -41,8 +41,8 @@ export function newConsents(world: World, before: Fleet, after: Fleet): readonly
 }
 
 /** The priority of the highest rule or fixed node that may leave machines to those below it or beside it; -1 if none does. */
-function highestYielding(before: Fleet, after: Fleet): number {
-  const idsOf = (fleet: Fleet, name: string) => {
+function highestYielding(before: FleetSpec, after: FleetSpec): number {
+  const idsOf = (fleet: FleetSpec, name: string) => {
     const node = specIn(fleet, "nodes", name);
     return [node?.uuid, node?.serial, node?.mac].join("\n");
   };

@@ -9,7 +9,7 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { ApplyFleet } from "./commands.ts";
 import { planFleet, type Change } from "./plan.ts";
 
-export const levelRefusal = (world: World): Rejection | null =>
+export const checkFeatureLevel = (world: World): Rejection | null =>
   featureLevelOf(world) < declarationEvents.networks.declared.level
     ? reject(
         "feature_level",
@@ -20,7 +20,7 @@ export const levelRefusal = (world: World): Rejection | null =>
 
 export const fleetRules = [
   ApplyFleet.decidedBy((world, { objects, prune, revision }, context) => {
-    const refusal = levelRefusal(world) ?? actorRefusal(world, context);
+    const refusal = checkFeatureLevel(world) ?? actorRefusal(world, context);
     if (refusal !== null) return refusal;
     const plan = planFleet(world, objects, prune);
     const [fault] = plan.faults;
@@ -31,11 +31,11 @@ export const fleetRules = [
         `the plan is no longer that of revision ${revision}: the cluster or the files have changed`,
         "plan again: aether apply FILE --dry-run",
       );
-    return { events: plan.changes.map((change) => eventOf(change, `${context.actor.role}:${context.actor.name}`)) };
+    return { events: plan.changes.map((change) => changeToEvent(change, `${context.actor.role}:${context.actor.name}`)) };
   }),
 ];
 
-export function eventOf({ kind, name, after }: Omit<Change, "before">, by: string): DomainEvent {
+export function changeToEvent({ kind, name, after }: Omit<Change, "before">, by: string): DomainEvent {
   if (kind === "pools") return after === null ? PoolRemoved.of(name, {}) : PoolSet.of(name, { pool: after as Pool });
   const { declared, removed } = declarationEvents[kind];
   return after === null ? removed.of(name, {}) : declared.of(name, { spec: after as never, by });

@@ -10,7 +10,7 @@ import { parse } from "smol-toml";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { fileKeyOf, type Value } from "../objects/keys.ts";
 import { parseJsonText } from "./json-text.ts";
-import { allKinds, Fleet, kinds } from "./kinds.ts";
+import { allKinds, FleetSpec, kinds } from "./kinds.ts";
 import { parseDocument, readFleet, type Document } from "./read.ts";
 import { fleetJsonSchema, renderReference } from "./reference.ts";
 import { faultsIn, fleetIn } from "./testing/files.ts";
@@ -140,7 +140,7 @@ describe("reading", () => {
             lines[at]!.replace(/: [^{[].*?(,?)$/, (_all, comma: string) => `: ${json}${comma}`),
           )
           .join("\n");
-        return faultsIn(text).length > 0 || Schema.is(Fleet)(fleetIn(text));
+        return faultsIn(text).length > 0 || Schema.is(FleetSpec)(fleetIn(text));
       }),
       { ...seeded, numRuns: 150 },
     );

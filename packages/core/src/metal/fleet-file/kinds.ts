@@ -9,7 +9,7 @@ import { nodeName } from "../../kernel/grammar.ts";
 import { byName, type Table, type World } from "../../kernel/world.ts";
 import { pools } from "../../workloads/pool/state.ts";
 
-const kindOf = <A>(table: Table<never>, value: Value<A>, max: number, doc: string, name = objectName) => ({
+const defineKind = <A>(table: Table<never>, value: Value<A>, max: number, doc: string, name = objectName) => ({
   noun: table.name,
   value,
   max,
@@ -19,36 +19,36 @@ const kindOf = <A>(table: Table<never>, value: Value<A>, max: number, doc: strin
 
 /** An object refers only to kinds above its own. */
 export const kinds = {
-  networks: kindOf(
+  networks: defineKind(
     state.networks,
     network,
     100,
     "How an installed system is connected: cards, then a bond, then a VLAN, then one address.",
   ),
-  diskPolicies: kindOf(
+  diskPolicies: defineKind(
     state.diskPolicies,
     diskPolicy,
     100,
     "Which disk gets the system, how it is partitioned, and what is wiped.",
   ),
-  profiles: kindOf(state.installProfiles, installProfile, 100, "What is installed."),
-  classes: kindOf(state.nodeClasses, nodeClass, 100, "A kind of node."),
-  pools: kindOf(pools, pool, 100, "The same pools as those of `aether pool set`."),
-  rules: kindOf(state.enrollmentRules, enrollmentRule, 200, "Enrollment rules: which machines become which nodes."),
-  nodes: kindOf(
+  profiles: defineKind(state.installProfiles, installProfile, 100, "What is installed."),
+  classes: defineKind(state.nodeClasses, nodeClass, 100, "A kind of node."),
+  pools: defineKind(pools, pool, 100, "The same pools as those of `aether pool set`."),
+  rules: defineKind(state.enrollmentRules, enrollmentRule, 200, "Enrollment rules: which machines become which nodes."),
+  nodes: defineKind(
     state.fixedNodes,
     fixedNode,
     2_000,
     "Fixed nodes: the machine with all of these ids becomes the node NAME, whatever the rules say.",
     word(nodeName.pattern, `a name of ${nodeName.expected}`),
   ),
-  hostDeployments: kindOf(
+  hostDeployments: defineKind(
     state.hostDeployments,
     hostDeployment,
     100,
     "The system that nodes should run. It is checked and stored; nothing rolls it out yet.",
   ),
-  servicePolicies: kindOf(
+  servicePolicies: defineKind(
     state.servicePolicies,
     servicePolicy,
     100,
@@ -61,9 +61,9 @@ export const allKinds = Object.keys(kinds) as readonly Kind[];
 export type SpecOf<K extends Kind> = (typeof kinds)[K]["value"]["schema"]["Type"];
 
 /** Objects by kind and name, as they are stored. Names are users' words: read them with {@link specIn}. */
-export type Fleet = { readonly [K in Kind]?: Readonly<Record<string, SpecOf<K>>> };
+export type FleetSpec = { readonly [K in Kind]?: Readonly<Record<string, SpecOf<K>>> };
 
-const objectsOf = ({ value, name, max }: (typeof kinds)[Kind]) =>
+const objectsSchema = ({ value, name, max }: (typeof kinds)[Kind]) =>
   Schema.Record(Schema.String, value.schema).check(
     Schema.isMaxProperties(max, { expected: `at most ${max} objects` }),
     Schema.makeFilter((objects) =>
@@ -71,26 +71,28 @@ const objectsOf = ({ value, name, max }: (typeof kinds)[Kind]) =>
     ),
   );
 
-export const Fleet = Schema.Struct(
-  Object.fromEntries(allKinds.map((kind) => [kind, Schema.optionalKey(objectsOf(kinds[kind]))])),
-) as Schema.Codec<Fleet>;
+export const FleetSpec = Schema.Struct(
+  Object.fromEntries(allKinds.map((kind) => [kind, Schema.optionalKey(objectsSchema(kinds[kind]))])),
+) as Schema.Codec<FleetSpec>;
 
-export const specsIn = <K extends Kind>(fleet: Fleet, kind: K) =>
+export const specsIn = <K extends Kind>(fleet: FleetSpec, kind: K) =>
   Object.entries(fleet[kind] ?? {}) as readonly (readonly [string, SpecOf<K>])[];
 
-export function specIn<K extends Kind>(fleet: Fleet, kind: K, name: string): SpecOf<K> | undefined {
+export function specIn<K extends Kind>(fleet: FleetSpec, kind: K, name: string): SpecOf<K> | undefined {
   const objects: Readonly<Record<string, unknown>> = fleet[kind] ?? {};
   return Object.hasOwn(objects, name) ? (objects[name] as SpecOf<K>) : undefined;
 }
 
-export const fleetFrom = (specsOf: (kind: Kind) => readonly (readonly [string, object])[]): Fleet =>
+export const buildFleetSpec = (specsOf: (kind: Kind) => readonly (readonly [string, object])[]): FleetSpec =>
   Object.fromEntries(allKinds.map((kind) => [kind, Object.fromEntries(specsOf(kind).toSorted(([a], [b]) => (a < b ? -1 : 1)))]));
 
 /** A row without what the cluster has added. */
 export const specOfRow = ({ appliedBy: _appliedBy, ...spec }: { readonly appliedBy?: string }): object => spec;
 
-export const fleetOf = (world: World): Fleet =>
-  fleetFrom((kind) => Array.from(world.all<object>(byName(kinds[kind].noun)), ({ id, row }) => [id, specOfRow(row)] as const));
+export const readFleetSpec = (world: World): FleetSpec =>
+  buildFleetSpec((kind) =>
+    Array.from(world.all<object>(byName(kinds[kind].noun)), ({ id, row }) => [id, specOfRow(row)] as const),
+  );
 
 /** "class worker". */
 export const objectText = (kind: Kind, name: string): string => `${kinds[kind].noun} ${name}`;

@@ -10,25 +10,25 @@ import { foreignEvent } from "../../kernel/event.ts";
 import type { BackupCodec, Noun } from "../../kernel/noun.ts";
 import { byName, type Table, type World } from "../../kernel/world.ts";
 import { consentText, newConsents } from "./consent.ts";
-import { eventOf, fleetRules } from "./decide.ts";
-import { fleetOf, kinds, specOfRow } from "./kinds.ts";
+import { changeToEvent, fleetRules } from "./decide.ts";
+import { readFleetSpec, kinds, specOfRow } from "./kinds.ts";
 import { inUseFault, newFaults } from "./references.ts";
 import { declarationRoutes } from "./routes.ts";
 
 type OwnKind = keyof typeof declarationEvents;
 
 export const declaredNouns: readonly Noun[] = [
-  { ...nounOf("networks", state.networks), commands: fleetRules, routes: [declarationRoutes] },
-  nounOf("diskPolicies", state.diskPolicies),
-  nounOf("profiles", state.installProfiles),
-  nounOf("classes", state.nodeClasses),
-  nounOf("rules", state.enrollmentRules),
-  nounOf("nodes", state.fixedNodes),
-  nounOf("hostDeployments", state.hostDeployments),
-  nounOf("servicePolicies", state.servicePolicies),
+  { ...buildNoun("networks", state.networks), commands: fleetRules, routes: [declarationRoutes] },
+  buildNoun("diskPolicies", state.diskPolicies),
+  buildNoun("profiles", state.installProfiles),
+  buildNoun("classes", state.nodeClasses),
+  buildNoun("rules", state.enrollmentRules),
+  buildNoun("nodes", state.fixedNodes),
+  buildNoun("hostDeployments", state.hostDeployments),
+  buildNoun("servicePolicies", state.servicePolicies),
 ];
 
-function nounOf(kind: OwnKind, table: Table<never>): Noun {
+function buildNoun(kind: OwnKind, table: Table<never>): Noun {
   const { declared, removed } = declarationEvents[kind];
   return {
     ...(table as Table),
@@ -39,7 +39,7 @@ function nounOf(kind: OwnKind, table: Table<never>): Noun {
       if (event.type !== declared.type) throw foreignEvent(table.name, event as never);
       return holdsConsent(kind) ? { ...(event["spec"] as object), appliedBy: event["by"] } : event["spec"];
     },
-    backup: backupOf(kind),
+    backup: buildBackupCodec(kind),
   };
 }
 
@@ -47,7 +47,7 @@ function holdsConsent(kind: OwnKind): boolean {
   return kind === "rules" || kind === "nodes";
 }
 
-function backupOf(kind: OwnKind): BackupCodec {
+function buildBackupCodec(kind: OwnKind): BackupCodec {
   const { name, value } = kinds[kind];
   const Wanted = Schema.Struct({ spec: value.schema });
   return {
@@ -58,21 +58,24 @@ function backupOf(kind: OwnKind): BackupCodec {
     ...(holdsConsent(kind) && { observed: (row) => ({ appliedBy: (row as state.FixedNodeRow).appliedBy }) }),
     row: (wanted, observed) => ({ ...(wanted as typeof Wanted.Type).spec, ...(observed as object | undefined) }),
     restore: (id, _now, wanted) => {
-      if (wanted === undefined) return [eventOf({ kind, name: id, after: null }, state.byRestore)];
+      if (wanted === undefined) return [changeToEvent({ kind, name: id, after: null }, state.byRestore)];
       if (!Schema.is(name.schema)(id)) return `its name is not ${name.rule}`;
       return decoded(Wanted, wanted, ({ spec }) =>
         (spec as { readonly system?: { readonly digest?: string } }).system?.digest === unpinned
           ? "its image has no digest"
-          : [eventOf({ kind, name: id, after: spec }, state.byRestore)],
+          : [changeToEvent({ kind, name: id, after: spec }, state.byRestore)],
       );
     },
     check: (before, after, changed) => {
       if (changed.size === 0) return null;
       const [fleet, removed] = [
-        fleetOf(after),
+        readFleetSpec(after),
         [...changed].filter((id) => after.get(byName(kinds[kind].noun), id) === undefined),
       ];
-      const [fault] = [...removed.flatMap((id) => inUseFault(after, fleet, kind, id)), ...newFaults(fleetOf(before), fleet)];
+      const [fault] = [
+        ...removed.flatMap((id) => inUseFault(after, fleet, kind, id)),
+        ...newFaults(readFleetSpec(before), fleet),
+      ];
       return fault === undefined
         ? wideningRefusal(before, after)
         : reject("conflict", `after this restore, ${fault.message}`, "restore the other objects too, or leave this one out");
@@ -82,7 +85,7 @@ function backupOf(kind: OwnKind): BackupCodec {
 
 /** An object that the restore leaves alone keeps its consent. That must not come to cover other data. */
 function wideningRefusal(before: World, after: World): Rejection | null {
-  const widened = newConsents(before, fleetOf(before), fleetOf(after)).find(
+  const widened = newConsents(before, readFleetSpec(before), readFleetSpec(after)).find(
     ({ kind, name, coversData }) => coversData && !state.isPaused(after.get<object>(byName(kinds[kind].noun), name)?.row ?? {}),
   );
   return widened === undefined

@@ -9,7 +9,17 @@ import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { poolAmong } from "../../workloads/pool/state.ts";
 import { consentText, newConsents, type Consent } from "./consent.ts";
-import { allKinds, fleetFrom, fleetOf, kinds, objectText, specIn, specsIn, type Fleet, type Kind } from "./kinds.ts";
+import {
+  allKinds,
+  buildFleetSpec,
+  readFleetSpec,
+  kinds,
+  objectText,
+  specIn,
+  specsIn,
+  type FleetSpec,
+  type Kind,
+} from "./kinds.ts";
 import { inUseFault, newFaults, takenAddresses } from "./references.ts";
 
 export interface Change {
@@ -37,11 +47,11 @@ const [fleetBytesMax, eventBytes] = [900_000, 128];
 /** Each is held against every disk or card of a machine, so their number bounds the time of a match. */
 const deviceConditionsMax = 1_000;
 
-export function planFleet(world: World, given: Fleet, prune: boolean): FleetPlan {
-  const before = fleetOf(world);
+export function planFleet(world: World, given: FleetSpec, prune: boolean): FleetPlan {
+  const before = readFleetSpec(world);
   const { wanted, unknownArtifacts } = pinned(world, before, given);
   const unlisted = (kind: Kind) => specsIn(before, kind).filter(([name]) => specIn(wanted, kind, name) === undefined);
-  const after = fleetFrom((kind) => [...specsIn(wanted, kind), ...(prune ? [] : unlisted(kind))]);
+  const after = buildFleetSpec((kind) => [...specsIn(wanted, kind), ...(prune ? [] : unlisted(kind))]);
   const consents = newConsents(world, before, after);
   const consenting = new Set(consents.map(consentText));
   const changes = allKinds.flatMap((kind) =>
@@ -85,16 +95,16 @@ export function planFleet(world: World, given: Fleet, prune: boolean): FleetPlan
 /** The objects with a digest for each image. */
 function pinned(
   world: World,
-  before: Fleet,
-  given: Fleet,
-): { readonly wanted: Fleet; readonly unknownArtifacts: readonly Fault[] } {
+  before: FleetSpec,
+  given: FleetSpec,
+): { readonly wanted: FleetSpec; readonly unknownArtifacts: readonly Fault[] } {
   const unknownArtifacts: Fault[] = [];
-  const wanted = fleetFrom((kind) => {
+  const wanted = buildFleetSpec((kind) => {
     if (kind !== "profiles" && kind !== "hostDeployments") return specsIn(given, kind);
     return specsIn(given, kind).map(([name, spec]) => {
       const { system } = spec;
       if (system.driver !== "image" || isSameJson(system, specIn(before, kind, name)?.system)) return [name, spec];
-      const digest = digestOf(world, system);
+      const digest = resolveDigest(world, system);
       if (digest !== undefined) return [name, { ...spec, system: { ...system, digest } }];
       unknownArtifacts.push({
         path: [fileKeyOf(kind), name, "system", "artifact"],
@@ -108,7 +118,7 @@ function pinned(
 }
 
 /** Of the newest version, where none is named. */
-function digestOf(world: World, { artifact, digest }: Extract<System, { driver: "image" }>): string | undefined {
+function resolveDigest(world: World, { artifact, digest }: Extract<System, { driver: "image" }>): string | undefined {
   const tagged = world
     .by(artifacts, artifact.includes(":") ? "tag" : "name", artifact)
     .filter(({ id }) => digest === unpinned || id === digest)
@@ -131,13 +141,13 @@ function consentWarnings(consents: readonly Consent[]): readonly string[] {
   ];
 }
 
-function nodeWarnings(world: World, before: Fleet, after: Fleet): readonly string[] {
-  const selecting = (fleet: Fleet) =>
+function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readonly string[] {
+  const selecting = (fleet: FleetSpec) =>
     specsIn(fleet, "pools")
       .flatMap(([id, row]) => (Object.keys(row.selector).length > 0 ? [{ id, row }] : []))
       .toSorted((a, b) => (a.id < b.id ? -1 : 1));
   const [nodes, was, will] = [world.by(agents, "standing", "active"), selecting(before), selecting(after)];
-  const runs = (fleet: Fleet, name: string) => specIn(fleet, "classes", name)?.runsWorkloads !== false;
+  const runs = (fleet: FleetSpec, name: string) => specIn(fleet, "classes", name)?.runsWorkloads !== false;
   const moved = nodes.filter(({ row }) => poolAmong(was, row.profile) !== poolAmong(will, row.profile));
   const idled = nodes.filter(({ row }) => runs(before, row.profile.class) && !runs(after, row.profile.class));
   return [
@@ -155,7 +165,7 @@ function nodeWarnings(world: World, before: Fleet, after: Fleet): readonly strin
 const told = (names: readonly string[], lead: string): readonly string[] =>
   names.length === 0 ? [] : [`${lead} ${names.slice(0, 5).join(", ")}${names.length > 5 ? ` and ${names.length - 5} more` : ""}`];
 
-function limitFaults(after: Fleet): readonly Fault[] {
+function limitFaults(after: FleetSpec): readonly Fault[] {
   const hint = "remove objects from the files, and apply them with --prune";
   const entries = specsIn(after, "rules").flatMap(([, { match }]) => [...(match.disks ?? []), ...(match.nics ?? [])]);
   const conditions = entries.flatMap((entry) => Object.keys(entry).filter((key) => key !== "count")).length;

@@ -7,7 +7,7 @@ import { fileKeyOf, type Fault, type Key, type Value } from "../objects/keys.ts"
 import { nearest } from "../../kernel/nearest.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
 import { parseJsonText } from "./json-text.ts";
-import { allKinds, fleetFrom, kinds, objectText, type Fleet, type Kind } from "./kinds.ts";
+import { allKinds, buildFleetSpec, kinds, objectText, type FleetSpec, type Kind } from "./kinds.ts";
 
 export interface PlacedFault extends Position, Omit<Fault, "path"> {
   readonly file: string;
@@ -35,7 +35,10 @@ export function parseDocument(file: string, text: string): Document | PlacedFaul
   return { file, line, column, message, hint };
 }
 
-export function readFleet(documents: readonly Document[]): { readonly fleet: Fleet; readonly faults: readonly PlacedFault[] } {
+export function readFleet(documents: readonly Document[]): {
+  readonly fleet: FleetSpec;
+  readonly faults: readonly PlacedFault[];
+} {
   const found = new Map(allKinds.map((kind) => [kind, new Map<string, { readonly spec: object; readonly file: string }>()]));
   const faults = documents.flatMap(({ file, tree, positions }) => {
     const reader = new FleetReader();
@@ -54,7 +57,10 @@ export function readFleet(documents: readonly Document[]): { readonly fleet: Fle
       .map(({ path, ...fault }) => ({ file, ...positions.of(path), ...fault }))
       .toSorted((a, b) => a.line - b.line);
   });
-  return { fleet: fleetFrom((kind) => Array.from(found.get(kind) ?? [], ([name, { spec }]) => [name, spec] as const)), faults };
+  return {
+    fleet: buildFleetSpec((kind) => Array.from(found.get(kind) ?? [], ([name, { spec }]) => [name, spec] as const)),
+    faults,
+  };
 }
 
 /** For a fault that the cluster found. Null when no file has the object. */

@@ -17,7 +17,7 @@ export function fleetJsonSchema(): object {
         type: "object",
         propertyNames: name.json,
         maxProperties: max,
-        additionalProperties: jsonSchemaOf(value),
+        additionalProperties: toJsonSchema(value),
       },
     ] as const;
   });
@@ -30,13 +30,13 @@ export function fleetJsonSchema(): object {
   };
 }
 
-function jsonSchemaOf({ json, forms, item, keys, aliases = {} }: Value): object {
-  if (forms !== undefined) return { anyOf: Object.values(forms.tables).map(jsonSchemaOf) };
-  if (item !== undefined) return { type: "array", items: jsonSchemaOf(item), ...json };
+function toJsonSchema({ json, forms, item, keys, aliases = {} }: Value): object {
+  if (forms !== undefined) return { anyOf: Object.values(forms.tables).map(toJsonSchema) };
+  if (item !== undefined) return { type: "array", items: toJsonSchema(item), ...json };
   if (keys === undefined) return { ...json };
   const properties = [
     ...Object.entries(keys).map(
-      ([name, key]) => [fileKeyOf(name), { description: key.doc, default: key.default, ...jsonSchemaOf(key) }] as const,
+      ([name, key]) => [fileKeyOf(name), { description: key.doc, default: key.default, ...toJsonSchema(key) }] as const,
     ),
     ...Object.entries(aliases).map(
       ([name, { key }]) => [name, { description: `Another spelling of ${key}.`, type: "object" }] as const,

@@ -8,7 +8,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { machines, type MachineRow } from "../machine/state.ts";
-import { allKinds, objectText, specIn, specsIn, type Fleet, type Kind } from "./kinds.ts";
+import { allKinds, objectText, specIn, specsIn, type FleetSpec, type Kind } from "./kinds.ts";
 
 /** The keys that name another object. */
 const referring: Readonly<Record<string, Kind>> = {
@@ -26,7 +26,7 @@ export interface Reference {
   readonly to: readonly [Kind, string];
 }
 
-export const referencesIn = (fleet: Fleet): readonly Reference[] =>
+export const referencesIn = (fleet: FleetSpec): readonly Reference[] =>
   allKinds.flatMap((kind) =>
     specsIn(fleet, kind).flatMap(([name, spec]) =>
       Object.entries(referring).flatMap(([key, target]) => {
@@ -37,20 +37,20 @@ export const referencesIn = (fleet: Fleet): readonly Reference[] =>
   );
 
 /** What is wrong with `after` and was not with `before`: `aether pool remove` can leave a reference dangling, and that must block nothing else. */
-export function newFaults(before: Fleet, after: Fleet): readonly Fault[] {
+export function newFaults(before: FleetSpec, after: FleetSpec): readonly Fault[] {
   const keyOf = ({ path, message }: Fault) => JSON.stringify([path, message]);
-  const old = new Set(faultsOf(before, before).map(keyOf));
-  return faultsOf(before, after).filter((fault) => !old.has(keyOf(fault)));
+  const old = new Set(validateFleet(before, before).map(keyOf));
+  return validateFleet(before, after).filter((fault) => !old.has(keyOf(fault)));
 }
 
-const faultsOf = (before: Fleet, fleet: Fleet): readonly Fault[] => [
+const validateFleet = (before: FleetSpec, fleet: FleetSpec): readonly Fault[] => [
   ...danglingReferences(before, fleet),
   ...fixedNodeFaults(fleet),
   ...layoutFaults(fleet),
   ...labelFaults(fleet),
 ];
 
-function danglingReferences(before: Fleet, fleet: Fleet): readonly Fault[] {
+function danglingReferences(before: FleetSpec, fleet: FleetSpec): readonly Fault[] {
   return referencesIn(fleet).flatMap(({ from, key, to: [kind, name] }) => {
     const isBuiltIn = name === defaultProfile.pool && (kind === "pools" || key === "classes");
     if (isBuiltIn || specIn(fleet, kind, name) !== undefined) return [];
@@ -65,12 +65,12 @@ function danglingReferences(before: Fleet, fleet: Fleet): readonly Fault[] {
   });
 }
 
-export function profileOf(fleet: Fleet, nodeClass: string) {
+export function profileOf(fleet: FleetSpec, nodeClass: string) {
   const name = specIn(fleet, "classes", nodeClass)?.profile;
   return name === undefined ? undefined : specIn(fleet, "profiles", name);
 }
 
-function fixedNodeFaults(fleet: Fleet): readonly Fault[] {
+function fixedNodeFaults(fleet: FleetSpec): readonly Fault[] {
   const owners = new Map<string, string>();
   return specsIn(fleet, "nodes").flatMap(([name, node]) => {
     const { address } = node;
@@ -103,7 +103,7 @@ function fixedNodeFaults(fleet: Fleet): readonly Fault[] {
   });
 }
 
-const layoutFaults = (fleet: Fleet): readonly Fault[] =>
+const layoutFaults = (fleet: FleetSpec): readonly Fault[] =>
   specsIn(fleet, "profiles").flatMap(([name, { system, diskPolicy = "" }]) => {
     const { layout } = specIn(fleet, "diskPolicies", diskPolicy) ?? defaultDiskPolicy;
     const isIgnored =
@@ -112,7 +112,7 @@ const layoutFaults = (fleet: Fleet): readonly Fault[] =>
     return faultIf(isIgnored, ["profiles", name, "disk_policy"], message, "give the profile a disk policy without a layout");
   });
 
-const labelFaults = (fleet: Fleet): readonly Fault[] =>
+const labelFaults = (fleet: FleetSpec): readonly Fault[] =>
   (["rules", "nodes"] as const).flatMap((kind) =>
     specsIn(fleet, kind).flatMap(([name, { class: nodeClass, labels }]) => {
       const count = Object.keys({ ...specIn(fleet, "classes", nodeClass)?.labels, ...labels, "failure-domain": "" }).length;
@@ -126,7 +126,7 @@ const labelFaults = (fleet: Fleet): readonly Fault[] =>
   );
 
 /** How many machines are assigned to the class or pool, or to a class that leads to the object. */
-export function machinesUsing(world: World, fleet: Fleet, kind: Kind, name: string): number {
+export function machinesUsing(world: World, fleet: FleetSpec, kind: Kind, name: string): number {
   if (kind === "classes") return world.countBy(machines, "uses", `class/${name}`);
   if (kind === "pools") return [...world.all(machines)].filter(({ row }) => row.assignment?.pool === name).length;
   const leading = specsIn(fleet, "classes").filter(([nodeClass, { profile }]) => {
@@ -139,7 +139,7 @@ export function machinesUsing(world: World, fleet: Fleet, kind: Kind, name: stri
 }
 
 /** Of an object that `after` no longer has. */
-export function inUseFault(world: World, after: Fleet, kind: Kind, name: string): readonly Fault[] {
+export function inUseFault(world: World, after: FleetSpec, kind: Kind, name: string): readonly Fault[] {
   const count = kind === "pools" && name === defaultProfile.pool ? 0 : machinesUsing(world, after, kind, name);
   const message = `${objectText(kind, name)} cannot be removed: ${count === 1 ? "a machine uses" : `${count} machines use`} it`;
   return faultIf(
@@ -151,7 +151,7 @@ export function inUseFault(world: World, after: Fleet, kind: Kind, name: string)
 }
 
 /** Of fixed nodes that are given an address which another node has. */
-export const takenAddresses = (world: World, before: Fleet, after: Fleet): readonly Fault[] =>
+export const takenAddresses = (world: World, before: FleetSpec, after: FleetSpec): readonly Fault[] =>
   specsIn(after, "nodes").flatMap(([name, node]) => {
     if (node.address === undefined || node.address === specIn(before, "nodes", name)?.address) return [];
     const ids = fixedNodeKeys(node);

@@ -8,15 +8,15 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import { machines as machineTable } from "../machine/state.ts";
 import { ApplyFleet, applyFields, planFields } from "./commands.ts";
-import { levelRefusal } from "./decide.ts";
-import { allKinds, Fleet, fleetOf, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
+import { checkFeatureLevel } from "./decide.ts";
+import { allKinds, FleetSpec, readFleetSpec, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
 import { planFleet } from "./plan.ts";
 import { machinesUsing, referencesIn } from "./references.ts";
 
 const Text = Schema.String;
 const KindName = Schema.Literals(allKinds);
 const Spec = Schema.Unknown as Schema.Codec<object>;
-const objects = named("Fleet", Fleet);
+const objects = named("Fleet", FleetSpec);
 
 const Declared = named(
   "DeclaredObject",
@@ -55,7 +55,7 @@ export const declarationRoutes = routeGroup(
       summary: "All declared objects",
       query: consistency,
       success: named("Declarations", Schema.Struct({ index: Count, objects })),
-      read: (world, { index }) => ({ index, objects: fleetOf(world) }),
+      read: (world, { index }) => ({ index, objects: readFleetSpec(world) }),
     }),
     plan: route({
       method: "POST",
@@ -65,7 +65,7 @@ export const declarationRoutes = routeGroup(
       description: "It changes nothing.",
       payload: Schema.Struct({ ...planFields, objects }),
       success: Plan,
-      read: (world, { payload }) => levelRefusal(world) ?? planFleet(world, payload.objects, payload.prune),
+      read: (world, { payload }) => checkFeatureLevel(world) ?? planFleet(world, payload.objects, payload.prune),
     }),
     apply: route({
       method: "PUT",
@@ -74,7 +74,7 @@ export const declarationRoutes = routeGroup(
       summary: "Apply these objects in one entry, if their plan still has this revision",
       payload: Schema.Struct({ ...applyFields, objects }),
       success: Written,
-      command: (world, { payload }) => levelRefusal(world) ?? ApplyFleet.unparsed("fleet", payload),
+      command: (world, { payload }) => checkFeatureLevel(world) ?? ApplyFleet.unparsed("fleet", payload),
       readFirst: true,
     }),
     list: route({
@@ -85,7 +85,7 @@ export const declarationRoutes = routeGroup(
       params: { kind: KindName },
       query: consistency,
       success: named("DeclaredObjects", Schema.Struct({ index: Count, objects: Schema.Array(Declared) })),
-      read: (world, { params, index }) => ({ index, objects: declaredOf(world, params.kind) }),
+      read: (world, { params, index }) => ({ index, objects: listDeclared(world, params.kind) }),
     }),
     get: route({
       method: "GET",
@@ -96,7 +96,7 @@ export const declarationRoutes = routeGroup(
       query: consistency,
       success: Declared,
       read: (world, { params: { kind, name } }) => {
-        const all = declaredOf(world, kind);
+        const all = listDeclared(world, kind);
         const near = nearest(
           name.slice(0, 64),
           all.map((object) => object.name),
@@ -111,8 +111,8 @@ export const declarationRoutes = routeGroup(
   },
 );
 
-function declaredOf(world: World, kind: Kind): readonly Declared[] {
-  const fleet = fleetOf(world);
+function listDeclared(world: World, kind: Kind): readonly Declared[] {
+  const fleet = readFleetSpec(world);
   const users = Map.groupBy(referencesIn(fleet), ({ to }) => objectText(...to));
   return specsIn(fleet, kind).map(([name, spec]) => {
     const { version = 0, at = 0, row = {} } = world.get<object>(byName(kinds[kind].noun), name) ?? {};

@@ -3,13 +3,13 @@ import { stringify } from "smol-toml";
 import { fileKeyOf, type Value } from "../objects/keys.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { isTable } from "../../config/toml/file.ts";
-import { allKinds, kinds, specsIn, type Fleet, type Kind } from "./kinds.ts";
+import { allKinds, kinds, specsIn, type FleetSpec, type Kind } from "./kinds.ts";
 
 export const exportFormats = ["toml", "json", "nix"] as const;
 export type ExportFormat = (typeof exportFormats)[number];
 
 /** Keys that have their default are left out. */
-export function exportFleet(fleet: Fleet, format: ExportFormat): string {
+export function exportFleet(fleet: FleetSpec, format: ExportFormat): string {
   const filled = allKinds.filter((kind) => specsIn(fleet, kind).length > 0);
   const objects = (kind: Kind) =>
     Object.fromEntries(specsIn(fleet, kind).map(([name, spec]) => [name, written(kinds[kind].value, spec, false)]));
@@ -18,7 +18,7 @@ export function exportFleet(fleet: Fleet, format: ExportFormat): string {
 }
 
 /** The object as dotted keys, each with its value in TOML. */
-export const keysOf = (kind: Kind, spec: object, withDefaults: boolean): ReadonlyMap<string, string> =>
+export const flattenSpec = (kind: Kind, spec: object, withDefaults: boolean): ReadonlyMap<string, string> =>
   new Map(flattened(written(kinds[kind].value, spec, withDefaults), []));
 
 function written({ forms, item, keys, write }: Value, stored: unknown, withDefaults: boolean): unknown {

@@ -1,7 +1,7 @@
 /** What differs between two inventories of one machine, and the digest that changes only when the hardware does. */
 import { hash } from "node:crypto";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
-import { diskIds, identityOf } from "./identity.ts";
+import { diskIds, normaliseIdentity } from "./identity.ts";
 import { isFixedDisk, memoryGiB } from "./facts.ts";
 import type { Disk, MachineInventory, Nic } from "./inventory.ts";
 
@@ -42,8 +42,8 @@ const differences = (before: Facts, after: Facts, hardware: boolean): InventoryC
 
 function hardwareFacts(inventory: MachineInventory): Facts {
   const { dmi, cpu, disks, nics } = inventory;
-  const { uuid, serial } = identityOf({ ...inventory.identity, macs: [] });
-  return factsOf([
+  const { uuid, serial } = normaliseIdentity({ ...inventory.identity, macs: [] });
+  return groupFacts([
     ["uuid", uuid ?? ""],
     ["serial", serial ?? ""],
     ["product", `${dmi.vendor} ${dmi.product}`.trim()],
@@ -58,7 +58,7 @@ function hardwareFacts(inventory: MachineInventory): Facts {
 }
 
 const otherFacts = ({ firmware, dmi, disks, nics }: MachineInventory): Facts =>
-  factsOf([
+  groupFacts([
     ["firmware", `${firmware.vendor} ${firmware.version} ${firmware.date}`.trim()],
     ["boot mode", firmware.secureBoot ? `${firmware.mode} with Secure Boot` : firmware.mode],
     ["asset tag", dmi.assetTag || "none"],
@@ -67,7 +67,7 @@ const otherFacts = ({ firmware, dmi, disks, nics }: MachineInventory): Facts =>
   ]);
 
 /** Empty values are left out. Those of one name, such as two disks without an id, are joined. */
-const factsOf = (pairs: readonly (readonly [string, string])[]): Facts =>
+const groupFacts = (pairs: readonly (readonly [string, string])[]): Facts =>
   new Map(
     Array.from(
       Map.groupBy(

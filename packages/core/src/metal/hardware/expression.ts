@@ -37,7 +37,7 @@ export function parseExpression(written: string, type: FactType): Expression | s
   const given = operatorPattern.exec(text)?.[0];
   const operator = given ?? (type === "number" ? "==" : "s==");
   const rest = text.slice(given?.length ?? 0).trim();
-  const values = valuesOf(operator, rest);
+  const values = parseOperands(operator, rest);
   if ((values.length === 0) !== (operator === "<empty>"))
     return values.length === 0 ? "a value is missing" : "<empty> takes no value";
   // Either would be read as plain text, which no hardware has: in a list of protected disks that is dangerous.
@@ -61,7 +61,7 @@ function hasAll(facts: readonly string[], values: readonly string[]): boolean {
   return values.every((value) => words.has(value));
 }
 
-function valuesOf(operator: string, rest: string): readonly string[] {
+function parseOperands(operator: string, rest: string): readonly string[] {
   const parts = operator === "<or>" || operator === "<all-in>" ? rest.split(operator === "<or>" ? "<or>" : " ") : [rest];
   return parts.map((part) => part.trim()).filter((part) => part !== "");
 }

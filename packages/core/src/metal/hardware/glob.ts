@@ -22,7 +22,7 @@ export function parseGlob(pattern: string): Glob | string {
       continue;
     }
     last <<= 1n;
-    const characters = piece.startsWith("[") ? membersOf(piece) : [piece];
+    const characters = piece.startsWith("[") ? expandBrackets(piece) : [piece];
     if (characters === null) return "brackets list characters or ranges of letters or digits, such as [0-9a-f]";
     if (piece === "?") any |= last;
     for (const character of characters) accepting.set(character, (accepting.get(character) ?? 0n) | last);
@@ -41,7 +41,7 @@ export function matchesGlob({ accepting, any, stars, last }: Glob, text: string)
 
 const ranged = "0123456789abcdefghijklmnopqrstuvwxyz";
 
-function membersOf(brackets: string): readonly string[] | null {
+function expandBrackets(brackets: string): readonly string[] | null {
   if (/^\[(?:$|[!^])/.test(brackets)) return null;
   const members = Array.from(brackets.slice(1, -1).matchAll(/([0-9a-z])-([0-9a-z])|[^]/gu), ([piece, from, to]) =>
     from === undefined || to === undefined ? [piece] : ranged.slice(ranged.indexOf(from), ranged.indexOf(to) + 1).split(""),

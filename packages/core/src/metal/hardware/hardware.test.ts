@@ -6,7 +6,7 @@ import { changeText, diffInventories, inventoryDigest } from "./changes.ts";
 import { meets, parseExpression, type Expression } from "./expression.ts";
 import { factText } from "./facts.ts";
 import { matchesGlob, parseGlob, type Glob } from "./glob.ts";
-import { findPinned, identityKeys, identityOf, stableIdOf } from "./identity.ts";
+import { findPinned, identityKeys, normaliseIdentity, stableIdOf } from "./identity.ts";
 import { MachineInventory } from "./inventory.ts";
 import { ipText, parseIp } from "./ip.ts";
 import { aDisk, aNic, anInventory } from "./testing/inventories.ts";
@@ -26,7 +26,7 @@ describe("identity", () => {
 
   it("has one spelling, and keeps a UUID that only begins with zeros", () => {
     const macs = ["3CEC.EF00.1122", "3c-ec-ef-00-11-22", "02:00:00:00:00:01"];
-    expect(identityOf({ uuid: "00000000-0000-0000-0000-002590EB9628\n", serial: " E0962 ", macs })).toEqual({
+    expect(normaliseIdentity({ uuid: "00000000-0000-0000-0000-002590EB9628\n", serial: " E0962 ", macs })).toEqual({
       uuid: "00000000-0000-0000-0000-002590eb9628",
       serial: "E0962",
       macs: ["02:00:00:00:00:01", "3c:ec:ef:00:11:22"],

@@ -3,7 +3,7 @@ import { factText, inventoryLimits } from "./facts.ts";
 import type { Disk, MachineIdentity } from "./inventory.ts";
 
 /** From the values as the hardware gives them. It also cleans an identity that a machine has sent. */
-export function identityOf(raw: {
+export function normaliseIdentity(raw: {
   readonly uuid: string | null;
   readonly serial: string | null;
   readonly macs: readonly string[];
@@ -18,7 +18,7 @@ export function identityOf(raw: {
 
 /** Keys for an index: "uuid:…", "serial:…", "mac:…", the strongest first. None: the machine has no identity. */
 export function identityKeys(identity: MachineIdentity): readonly string[] {
-  const { uuid, serial, macs } = identityOf(identity);
+  const { uuid, serial, macs } = normaliseIdentity(identity);
   return [
     ...(uuid === null ? [] : [`uuid:${uuid}`]),
     ...(serial === null ? [] : [`serial:${serial.toLowerCase()}`]),

@@ -1,6 +1,6 @@
 /** From the rules, or an operator's choice, to the node that a machine is to be. */
 import { labelsMax } from "../../kernel/labels.ts";
-import { isMemberName, standingOf } from "../../cluster/agent/state.ts";
+import { isMemberName, agentLifecycle } from "../../cluster/agent/state.ts";
 import { allocateAddress, planNetwork, type NetworkPlan } from "../objects/addresses.ts";
 import { planDisks, type DiskPlan } from "../objects/disks.ts";
 import { matchRules, nodeNameFor, shortfalls, type Matched } from "../objects/matching.ts";
@@ -9,7 +9,7 @@ import type { MachineInventory } from "../hardware/inventory.ts";
 import { isInSubnet, parseIp, parseSubnet } from "../hardware/ip.ts";
 import type { NodeAssignment } from "../install-protocol/objects.ts";
 import { members } from "../../cluster/member/state.ts";
-import type { Draft } from "./draft.ts";
+import type { MachineTx } from "./transaction.ts";
 import { agentOf } from "./its-node.ts";
 import { machines } from "./state.ts";
 import type { Wait } from "./waits.ts";
@@ -26,24 +26,24 @@ export interface Assigned {
 type Wanted = Omit<NodeAssignment, "node"> & Pick<Matched, "namePattern" | "consent">;
 
 /** What the machine would be given now. It keeps the name and the address that it has, as long as they fit. */
-export function assign(d: Draft): Assigned | Wait {
-  const { facts } = d;
-  if (facts === undefined) return { for: "its facts", next: `aether machine inspect ${d.id}` };
-  const held = (why: string): Wait => ({ for: `an operator: ${why}`, next: `aether fleet enrollment explain ${d.id}` });
-  const wanted = wantedOf(d, facts);
+export function assign(tx: MachineTx): Assigned | Wait {
+  const { facts } = tx;
+  if (facts === undefined) return { for: "its facts", next: `aether machine inspect ${tx.id}` };
+  const held = (why: string): Wait => ({ for: `an operator: ${why}`, next: `aether fleet enrollment explain ${tx.id}` });
+  const wanted = chooseAssignment(tx, facts);
   if (typeof wanted === "string") return held(wanted);
-  const resolved = resolveClass(d.world, wanted.class);
+  const resolved = resolveClass(tx.world, wanted.class);
   if (typeof resolved === "string") return held(resolved);
   const lacks = shortfalls(resolved.nodeClass, facts);
   if (lacks.length > 0) return held(`it is too small for class ${wanted.class} (${lacks.join("; ")})`);
   if (facts.firmware.mode !== "uefi") return held("it has booted in legacy BIOS mode; switch its firmware to UEFI");
   const disks = planDisks(resolved.diskPolicy, facts.disks);
   if ("fault" in disks) return held(`${disks.message}; ${disks.hint}`);
-  const node = nameFor(d, wanted);
+  const node = nameFor(tx, wanted);
   if ("fault" in node) return held(node.fault);
-  const address = addressFor(d, wanted, resolved);
+  const address = addressFor(tx, wanted, resolved);
   if (address === undefined) return held(`network ${resolved.names.network} has no free address for it`);
-  const network = planNetwork(resolved.network, facts.nics, address, d.row.boot?.address);
+  const network = planNetwork(resolved.network, facts.nics, address, tx.row.boot?.address);
   if (typeof network === "string") return held(network);
   const labels = { ...resolved.nodeClass.labels, ...wanted.labels };
   if (Object.keys(labels).length > labelsMax) return held(`its class and its rule give it more than ${labelsMax} labels`);
@@ -53,7 +53,10 @@ export function assign(d: Draft): Assigned | Wait {
 }
 
 /** Without those that come from its class, so that the next installation takes them from the class that it has then. */
-export function ownLabels({ row, world }: Draft, has: Pick<NodeAssignment, "class" | "labels"> | null): NodeAssignment["labels"] {
+export function ownLabels(
+  { row, world }: MachineTx,
+  has: Pick<NodeAssignment, "class" | "labels"> | null,
+): NodeAssignment["labels"] {
   const { source, rule } = row.assignment ?? {};
   const declared = source === "rule" ? world.get(enrollmentRules, rule ?? "") : world.get(fixedNodes, rule ?? "");
   const [ofClass, own] = [
@@ -65,7 +68,7 @@ export function ownLabels({ row, world }: Draft, has: Pick<NodeAssignment, "clas
   );
 }
 
-function wantedOf({ id, row, world }: Draft, facts: MachineInventory): Wanted | string {
+function chooseAssignment({ id, row, world }: MachineTx, facts: MachineInventory): Wanted | string {
   const matched = matchRules(world, facts);
   if (row.choice !== null) {
     const { node, ...chosen } = row.choice;
@@ -76,12 +79,12 @@ function wantedOf({ id, row, world }: Draft, facts: MachineInventory): Wanted | 
   return matched.outcome === "matched" ? { ...matched, rule: matched.name } : `${matched.message}; ${matched.hint}`;
 }
 
-function nameFor(d: Draft, { source, rule, namePattern }: Wanted): ReturnType<typeof nodeNameFor> {
-  const { id, row, world } = d;
+function nameFor(tx: MachineTx, { source, rule, namePattern }: Wanted): ReturnType<typeof nodeNameFor> {
+  const { id, row, world } = tx;
   const isTaken = (name: string): boolean => {
-    const agent = d.agentNamed(name);
+    const agent = tx.agentNamed(name);
     const isInUse =
-      agent !== undefined && agent !== agentOf(d) && (standingOf(agent) === "active" || (agent.managed && !agent.left));
+      agent !== undefined && agent !== agentOf(tx) && (agentLifecycle(agent) === "active" || (agent.managed && !agent.left));
     const isOthers =
       world.by(machines, "node", name).some((each) => each.id !== id) || (name !== id && world.get(machines, name) !== undefined);
     return isInUse || isOthers || isMemberName(name) || world.get(members, name)?.row.left === false;
@@ -94,7 +97,7 @@ function nameFor(d: Draft, { source, rule, namePattern }: Wanted): ReturnType<ty
 }
 
 /** Null for DHCP; undefined when there is none to have. */
-function addressFor({ id, row, world }: Draft, wanted: Wanted, { network, names }: ResolvedClass): string | null | undefined {
+function addressFor({ id, row, world }: MachineTx, wanted: Wanted, { network, names }: ResolvedClass): string | null | undefined {
   const subnet = parseSubnet(network.static?.subnet ?? "");
   if (subnet === null) return null;
   const isTaken = (address: string): boolean => world.by(machines, "address", address).some((each) => each.id !== id);

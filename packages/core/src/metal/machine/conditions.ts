@@ -1,6 +1,6 @@
 import { post, type Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { waitsOf } from "./show.ts";
+import { describeWait } from "./show.ts";
 import { machines, type MachineRow } from "./state.ts";
 
 const common = {
@@ -18,7 +18,7 @@ export const machineConditions: readonly Condition<MachineRow>[] = [
     about: "a machine waits for an operator",
     forMs: 0,
     check({ phase }, name, world, now) {
-      const waits = phase === "failed" ? null : waitsOf(world, name, now);
+      const waits = phase === "failed" ? null : describeWait(world, name, now);
       if (waits?.for.startsWith("an operator") !== true) return null;
       const next = waits.next === null ? show(name) : { when: "to go on", command: waits.next };
       // What wipes a disk needs its name typed, and gets no button.
@@ -34,7 +34,7 @@ export const machineConditions: readonly Condition<MachineRow>[] = [
     forMs: 0,
     check({ phase, failure }, name, world, now) {
       if (phase !== "failed") return null;
-      const command = waitsOf(world, name, now)?.next ?? null;
+      const command = describeWait(world, name, now)?.next ?? null;
       const next = command === null ? show(name) : { when: "mend it, then", command };
       return { summary: `machine ${name} has failed: ${failure?.evidence}`, next, needsPerson: true };
     },

@@ -9,7 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { allMembers, members } from "../../cluster/member/state.ts";
 import { advance } from "./advance.ts";
 import { AdvanceMachine } from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { machinesSharing } from "./identity.ts";
 import { machines } from "./state.ts";
 import { phases, type Phase } from "./transitions.ts";
@@ -22,9 +22,9 @@ export const machineController: Controller = {
   reconcile: (world, wakeup, now) =>
     [...new Set(concerned(world, wakeup))].flatMap((id) => {
       if (world.get(machines, id) === undefined) return [];
-      const d = Draft.toRead(world, id, now);
-      advance(d);
-      return d.events.length === 0 ? [] : [AdvanceMachine.of(id, {})];
+      const tx = MachineTx.toRead(world, id, now);
+      advance(tx);
+      return tx.events.length === 0 ? [] : [AdvanceMachine.of(id, {})];
     }),
 };
 
@@ -34,7 +34,7 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
   if (wakeup.sweep) return inPhases(...phases);
   const changed = (noun: string) => changedIds(wakeup, noun);
   const isSystem = (digest: string): boolean => world.countBy(installProfiles, "artifact", digest) > 0;
-  const isDeclaredAnew = declared.some((noun) => changed(noun).length > 0) || changed(artifacts.name).some(isSystem);
+  const isRedeclared = declared.some((noun) => changed(noun).length > 0) || changed(artifacts.name).some(isSystem);
   const own = changed(machines.name).flatMap((id) => world.get(machines, id) ?? []);
   const revoked = changed(imageTokens.name).filter((id) => world.get(imageTokens, id)?.row.revoked === true);
   // These free a name, an address or an identity.
@@ -52,7 +52,7 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
     ...changed(agents.name).flatMap((name) => world.by(machines, "node", name).map(({ id }) => id)),
     ...revoked.flatMap((token) => world.by(machines, "token", token).map(({ id }) => id)),
     ...own.flatMap(({ row }) => (row.serves ? machinesSharing(world, row.identity) : [])),
-    ...(isDeclaredAnew ? inPhases("inspected", "commissioned", "install-pending", "reprovisioning") : []),
+    ...(isRedeclared ? inPhases("inspected", "commissioned", "install-pending", "reprovisioning") : []),
     ...(isFreed ? inPhases("inspected") : []),
     ...(changed("volume").length > 0 ? inPhases("draining", "reprovisioning") : []),
   ];

@@ -2,7 +2,7 @@
 import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
 import { nodeClasses } from "../objects/state.ts";
 import { changeText, diffInventories, inventoryDigest } from "../hardware/changes.ts";
-import { identityKeys, identityOf } from "../hardware/identity.ts";
+import { identityKeys, normaliseIdentity } from "../hardware/identity.ts";
 import type { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
 import { ImageTokenUsed } from "../image-token/events.ts";
 import { imageTokens, imageTokenState } from "../image-token/state.ts";
@@ -13,13 +13,13 @@ import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { advance } from "./advance.ts";
 import { AnnounceMachine, RecordMachineFacts, ReportMachine } from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import * as events from "./events.ts";
 import { isSameMachine, machinesWith } from "./identity.ts";
 import { inventories, InventoryForgotten, inventoryId, InventoryStored, type InventoryRow } from "./inventories.ts";
 import { agentOf, nodeOf } from "./its-node.ts";
 import { inventoriesKept, machinesMax } from "./limits.ts";
-import { orderOf } from "./orders.ts";
+import { nextOrder } from "./orders.ts";
 import { findMachine, isBootRevoked, machines, type MachineRow } from "./state.ts";
 
 const newImage = "build an image with a new token: aether image build";
@@ -33,17 +33,17 @@ export const tooManyMachines = reject(
 
 /** A rule for the installer that speaks for the machine. */
 export const forInstaller =
-  <C extends Command & { readonly key: string }>(rule: (d: Draft, command: C) => Decision): Decide<C> =>
+  <C extends Command & { readonly key: string }>(rule: (tx: MachineTx, command: C) => Decision): Decide<C> =>
   (world, command, context) => {
     const row = world.get(machines, command.id)?.row;
     const speaks = row?.boot?.key === command.key && !isBootRevoked(world, row);
-    return speaks ? rule(new Draft(world, command.id, context), command) : announceAgain;
+    return speaks ? rule(new MachineTx(world, command.id, context), command) : announceAgain;
   };
 
-/** The draft's events, and the steps that follow from them. */
-export function decided(d: Draft, answer?: unknown): Decision {
-  advance(d);
-  return answer === undefined ? { events: d.events } : { events: d.events, answer };
+/** The transaction's events, and the steps that follow from them. */
+export function decided(tx: MachineTx, answer?: unknown): Decision {
+  advance(tx);
+  return answer === undefined ? { events: tx.events } : { events: tx.events, answer };
 }
 
 /** Why a token admits no box at all, or null. A member asks before it troubles the leader. */
@@ -55,7 +55,7 @@ export function tokenRefusal(world: World, hash: string): Rejection | null {
 
 export const enrollmentRules = [
   AnnounceMachine.decidedBy((world, { hash, key, identity: given, boot, address }, context) => {
-    const [tokenId, identity] = [tokenIdOf(hash), identityOf(given)];
+    const [tokenId, identity] = [tokenIdOf(hash), normaliseIdentity(given)];
     const [token, refusal] = [world.get(imageTokens, tokenId)?.row, tokenRefusal(world, hash)];
     if (token === undefined || refusal !== null) return refusal ?? announceAgain;
     const [speaking] = world.by(machines, "boot", key);
@@ -71,45 +71,45 @@ export const enrollmentRules = [
         newImage,
       );
     }
-    const d = new Draft(world, known?.id ?? freshName(world, identity, context.bits), context);
+    const tx = new MachineTx(world, known?.id ?? freshName(world, identity, context.bits), context);
     if (known === undefined) {
       if (world.count(machines) >= machinesMax) return tooManyMachines;
-      d.add(events.MachineDiscovered.of(d.id, { identity, token: tokenId, cluster: d.cluster }));
-      d.events.push(ImageTokenUsed.of(tokenId, { machine: d.id }));
+      tx.add(events.MachineDiscovered.of(tx.id, { identity, token: tokenId, cluster: tx.cluster }));
+      tx.events.push(ImageTokenUsed.of(tokenId, { machine: tx.id }));
     }
-    if (d.row.replaced.includes(key)) {
-      if (d.row.clash === null) d.add(events.InstallersClashed.of(d.id, { address }));
-      return decided(d, {
-        refused: reject("conflict", `another installer has the identity of machine ${d.id}`, `aether machine show ${d.id}`),
+    if (tx.row.replaced.includes(key)) {
+      if (tx.row.clash === null) tx.add(events.InstallersClashed.of(tx.id, { address }));
+      return decided(tx, {
+        refused: reject("conflict", `another installer has the identity of machine ${tx.id}`, `aether machine show ${tx.id}`),
       });
     }
-    d.add(events.InstallerBooted.of(d.id, { key, boot, address, token: tokenId }));
-    return decided(d, { machine: d.id });
+    tx.add(events.InstallerBooted.of(tx.id, { key, boot, address, token: tokenId }));
+    return decided(tx, { machine: tx.id });
   }),
   RecordMachineFacts.decidedBy(
-    forInstaller((d, { facts }) => {
-      if (orderOf(d).order !== "inspect") return decided(d);
-      if (!isSameMachine(d.row.identity, identityOf(facts.identity)))
-        return reject("invalid", `these are not the facts of machine ${d.id}`, "send the identity that was announced");
-      recordFacts(d, facts, "installer");
-      return decided(d);
+    forInstaller((tx, { facts }) => {
+      if (nextOrder(tx).order !== "inspect") return decided(tx);
+      if (!isSameMachine(tx.row.identity, normaliseIdentity(facts.identity)))
+        return reject("invalid", `these are not the facts of machine ${tx.id}`, "send the identity that was announced");
+      recordFacts(tx, facts, "installer");
+      return decided(tx);
     }),
   ),
   ReportMachine.decidedBy((world, { id, stamp, state: { facts, ...said } }, context) => {
-    const d = new Draft(world, id, context);
-    if (world.get(machines, id) === undefined || nodeOf(d) !== context.actor.name || agentOf(d)?.revoked !== false)
+    const tx = new MachineTx(world, id, context);
+    if (world.get(machines, id) === undefined || nodeOf(tx) !== context.actor.name || agentOf(tx)?.revoked !== false)
       return reject("forbidden", `agent ${context.actor.name} may not speak for machine ${id}`);
-    const { report, plan } = d.row;
+    const { report, plan } = tx.row;
     if (!isNewer(stamp, report?.stamp)) return reject("stale", `machine ${id} has sent a newer receipt`);
-    if (d.row.inspecting || !isSameJson({ ...report, stamp: report?.stamp.boot }, { ...said, stamp: stamp.boot }))
-      d.add(events.MachineSystemReported.of(id, { stamp, ...said }));
+    if (tx.row.inspecting || !isSameJson({ ...report, stamp: report?.stamp.boot }, { ...said, stamp: stamp.boot }))
+      tx.add(events.MachineSystemReported.of(id, { stamp, ...said }));
     // The installer's receipt was lost, and the running system proves as much.
-    if (d.row.phase === "installing" && plan?.action === "install") {
+    if (tx.row.phase === "installing" && plan?.action === "install") {
       const system = { profile: plan.profile, digest: systemDigest(plan.system), plan: plan.digest };
-      d.add(events.MachineInstalled.of(id, { system, disk: plan.root }));
+      tx.add(events.MachineInstalled.of(id, { system, disk: plan.root }));
     }
-    if (facts !== null) recordFacts(d, facts, "agent");
-    return decided(d);
+    if (facts !== null) recordFacts(tx, facts, "agent");
+    return decided(tx);
   }),
 ];
 
@@ -135,9 +135,9 @@ const admitsOldToken = (row: MachineRow, tokenId: string): boolean =>
 
 /** The end of its lowest MAC address, which is often printed on the box. */
 function freshName(world: World, { macs }: MachineIdentity, bits: string): string {
-  const wished = macs[0]?.replaceAll(":", "").slice(-6) ?? bits.slice(0, 6);
+  const desired = macs[0]?.replaceAll(":", "").slice(-6) ?? bits.slice(0, 6);
   for (let n = 1; ; n++) {
-    const name = n === 1 ? `m-${wished}` : `m-${wished}-${n}`;
+    const name = n === 1 ? `m-${desired}` : `m-${desired}-${n}`;
     if (findMachine(world, name) === undefined) return name;
   }
 }
@@ -149,22 +149,22 @@ const withKnownPorts = (facts: MachineInventory, before: MachineInventory | unde
 });
 
 /** An agent's facts make a version only where the diff shows something: names and addresses differ between system and installer. */
-function recordFacts(d: Draft, told: MachineInventory, source: InventoryRow["source"]): void {
-  const { id, row, world, facts: before } = d;
+function recordFacts(tx: MachineTx, told: MachineInventory, source: InventoryRow["source"]): void {
+  const { id, row, world, facts: before } = tx;
   const facts = source === "agent" ? withKnownPorts(told, before) : told;
   const changes = before === undefined ? [] : diffInventories(before, facts);
   const isNew = before === undefined || (source === "agent" ? changes.length > 0 : !isSameJson(before, facts));
   if (!isNew && source === "agent") return;
   const version = (row.inventory?.version ?? 0) + Number(isNew);
-  if (isNew) d.addForInventory(InventoryStored.of(inventoryId(id, version), { facts, source }));
+  if (isNew) tx.addForInventory(InventoryStored.of(inventoryId(id, version), { facts, source }));
   const oldest = inventoryId(id, version - inventoriesKept);
-  if (world.get(inventories, oldest) !== undefined) d.addForInventory(InventoryForgotten.of(oldest, {}));
+  if (world.get(inventories, oldest) !== undefined) tx.addForInventory(InventoryForgotten.of(oldest, {}));
   const accepts = world.get(nodeClasses, row.assignment?.class ?? "")?.row.onHardwareChange === "accept";
-  d.add(
+  tx.add(
     events.MachineFactsRecorded.of(id, {
       version,
       digest: inventoryDigest(facts),
-      identity: identityOf(facts.identity),
+      identity: normaliseIdentity(facts.identity),
       source,
       changes: changes.slice(0, 8).map(changeText),
       flagged: !accepts && changes.some(({ hardware }) => hardware),

@@ -3,7 +3,7 @@ import { holdsData } from "../hardware/facts.ts";
 import { diskIds, identityKeys } from "../hardware/identity.ts";
 import type { MachineIdentity } from "../hardware/inventory.ts";
 import type { Stored, World } from "../../kernel/world.ts";
-import type { Draft } from "./draft.ts";
+import type { MachineTx } from "./transaction.ts";
 import { machines, type MachineRow } from "./state.ts";
 import type { Wait } from "./waits.ts";
 
@@ -29,8 +29,8 @@ export function machinesWith(world: World, identity: MachineIdentity): readonly 
 }
 
 /** The hold of a machine that may be another one with changed parts, or a clone. Of two new ones the later is held. */
-export function duplicateHold(d: Draft): Wait | null {
-  const { id, row, world } = d;
+export function duplicateHold(tx: MachineTx): Wait | null {
+  const { id, row, world } = tx;
   if (row.distinct) return null;
   const hold = (what: string): Wait => ({
     for: `an operator: ${what}. Retire the old one, or approve this one`,
@@ -46,14 +46,14 @@ export function duplicateHold(d: Draft): Wait | null {
       );
     if (other !== undefined) return hold(`it is a duplicate of machine ${other.id}, with the same ${key}`);
   }
-  for (const key of (d.facts?.disks ?? []).filter(holdsData).flatMap(diskIds)) {
+  for (const key of (tx.facts?.disks ?? []).filter(holdsData).flatMap(diskIds)) {
     const other = key.startsWith("path:") ? undefined : world.by(machines, "disk", key).find((each) => each.id !== id);
     if (other !== undefined) return hold(`its disk ${key} holds the system of machine ${other.id}`);
   }
   return null;
 }
 
-export function clashHold({ id, row }: Draft): Wait | null {
+export function clashHold({ id, row }: MachineTx): Wait | null {
   if (row.clash === null) return null;
   const where = `${row.clash} and ${row.boot?.address}`;
   return {

@@ -38,5 +38,5 @@ export const evolveInventory = (
 ): InventoryRow | undefined => (event.type === "InventoryStored" ? { facts: event.facts, source: event.source, at } : undefined);
 
 /** The newest. */
-export const factsOf = (world: World, machine: string, { inventory }: MachineRow): MachineInventory | undefined =>
+export const latestInventory = (world: World, machine: string, { inventory }: MachineRow): MachineInventory | undefined =>
   inventory === null ? undefined : world.get(inventories, inventoryId(machine, inventory.version))?.row.facts;

@@ -6,7 +6,7 @@ import { aDisk, aNic, anInventory } from "../hardware/testing/inventories.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { SetSetting } from "../../cluster/setting/commands.ts";
 import * as verbs from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { slotsSetting } from "./limits.ts";
 import { machineBackup } from "./restore.ts";
 import { machines } from "./state.ts";
@@ -117,7 +117,7 @@ describe("a reinstallation", () => {
     box.contact("lost");
     box.facts = withRootDisk(box.facts, { serial: "SSD-new" });
     bench.apply(fleetWith().replace("rotational = false", 'serial = "SSD-new"'));
-    expect(previewWipes(Draft.toRead(bench.world, box.name, bench.now), "install", {})).toMatchObject({
+    expect(previewWipes(MachineTx.toRead(bench.world, box.name, bench.now), "install", {})).toMatchObject({
       hint: expect.stringContaining(`aether machine rescue ${box.name}, then`),
     });
     box.ask(verbs.InspectMachine);

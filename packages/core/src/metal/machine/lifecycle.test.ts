@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { DrainAgent, RevokeAgent, UndrainAgent } from "../../cluster/agent/commands.ts";
 import { advance } from "./advance.ts";
 import * as verbs from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { machineEvents } from "./events.ts";
 import { evolveMachine } from "./evolve.ts";
 import { machines } from "./state.ts";
@@ -143,9 +143,9 @@ it(
     const [taken, types] = [new Set<string>(), new Set<string>()];
     const property = fc.property(fc.constantFrom(...openings), stepsOf(acts), (opening, steps) => {
       const { log } = play([...opening, ...steps], (bench, { name, row, shown }) => {
-        const d = Draft.toRead(bench.world, name, bench.now);
-        advance(d);
-        if (d.events.length > 0) throw new Error(`the controller was not woken for ${d.events[0]?.type}`);
+        const tx = MachineTx.toRead(bench.world, name, bench.now);
+        advance(tx);
+        if (tx.events.length > 0) throw new Error(`the controller was not woken for ${tx.events[0]?.type}`);
         if (shown.waits === null && row.phase !== "active" && row.phase !== "retired")
           throw new Error(`${row.phase} without a reason`);
         if ((row.phase === "failed") !== (row.failure !== null) && row.phase !== "rescue" && row.phase !== "reprovisioning")

@@ -2,7 +2,7 @@
 import type { Order } from "../install-protocol/calls.ts";
 import type { Plan } from "../install-protocol/objects.ts";
 import { advance } from "./advance.ts";
-import type { Draft } from "./draft.ts";
+import type { MachineTx } from "./transaction.ts";
 import { agentOf, isHeard } from "./its-node.ts";
 import { retryMs } from "./limits.ts";
 import { shellUntil } from "./state.ts";
@@ -13,23 +13,23 @@ export type NextOrder = (
   | { readonly order: "plan"; readonly plan: Plan; readonly reason: string; readonly next: string }
 ) & { readonly until?: number };
 
-/** For the installer that speaks for the machine. It advances the draft. */
-export function orderOf(d: Draft): NextOrder {
-  const wait = advance(d);
-  const { phase, inspecting, boot, request, plan, grant, attempt, serves, rescueEnded, clash } = d.row;
+/** For the installer that speaks for the machine. It advances the transaction. */
+export function nextOrder(tx: MachineTx): NextOrder {
+  const wait = advance(tx);
+  const { phase, inspecting, boot, request, plan, grant, attempt, serves, rescueEnded, clash } = tx.row;
   const waiting = { order: "wait", reason: wait?.for ?? "nothing: the machine is retired", next: wait?.next ?? "" } as const;
-  const hasBooted = phase === "installing" && (agentOf(d)?.report ?? null) !== null;
+  const hasBooted = phase === "installing" && (agentOf(tx)?.report ?? null) !== null;
   if (hasBooted || rescueEnded || (request === null && (serves || phase === "installed")))
-    return { order: "boot-disk", reason: `machine ${d.id} is ${phase}, and has a system` };
-  if (clash !== null || phase === "retired" || phase === "draining" || (serves && isHeard(d))) return waiting;
+    return { order: "boot-disk", reason: `machine ${tx.id} is ${phase}, and has a system` };
+  if (clash !== null || phase === "retired" || phase === "draining" || (serves && isHeard(tx))) return waiting;
   if (phase === "rescue") {
     // Only on request: broken hardware must not stand between an operator and the shell.
     if (inspecting && boot?.inspected === false) return { order: "inspect" };
-    const until = shellUntil(d.row);
-    return d.now < until ? { order: "rescue", until } : waiting;
+    const until = shellUntil(tx.row);
+    return tx.now < until ? { order: "rescue", until } : waiting;
   }
   if (boot?.inspected !== true) return { order: "inspect" };
   if (plan === null || grant?.used === true) return waiting;
   const until = attempt === null || attempt.error === null ? 0 : attempt.at + retryMs(attempt.number);
-  return d.now < until ? { ...waiting, until } : { ...waiting, order: "plan", plan };
+  return tx.now < until ? { ...waiting, until } : { ...waiting, order: "plan", plan };
 }

@@ -13,30 +13,30 @@ import { findPinned } from "../hardware/identity.ts";
 import type { InstallPlan, WipePlan } from "../install-protocol/objects.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import type { Assigned } from "./assignment.ts";
-import type { Draft } from "./draft.ts";
+import type { MachineTx } from "./transaction.ts";
 import type { Consent } from "./events.ts";
 import { command, type Verb, type Wait } from "./waits.ts";
 
-export const digestOf = (value: unknown): string => hash("sha256", canonicalJson(value));
+export const computeDigest = (value: unknown): string => hash("sha256", canonicalJson(value));
 
-const sealed = <P extends object>(body: P): P & { readonly digest: string } => ({ ...body, digest: digestOf(body) });
+const sealed = <P extends object>(body: P): P & { readonly digest: string } => ({ ...body, digest: computeDigest(body) });
 
-const commonOf = (d: Draft, wipes: readonly DiskWipe[], nonce: string) => ({
-  cluster: d.cluster,
-  machine: d.id,
+const commonOf = (tx: MachineTx, wipes: readonly DiskWipe[], nonce: string) => ({
+  cluster: tx.cluster,
+  machine: tx.id,
   nonce,
-  inventory: d.row.inventory?.digest ?? "",
+  inventory: tx.row.inventory?.digest ?? "",
   wipes: wipes.map(({ id, wipe }) => ({ id, wipe })),
 });
 
 /** With the nonce of an earlier plan it has that plan's digest, unless something has changed. */
 export function installPlan(
-  d: Draft,
+  tx: MachineTx,
   { assignment, resolved, disks, network }: Assigned,
-  nonce = freshNonce(d),
+  nonce = freshNonce(tx),
 ): InstallPlan | Wait {
   const { system, sshKeys } = resolved.profile;
-  const systemBytes = system.driver === "image" ? d.world.get(artifacts, system.digest)?.row.bytes : null;
+  const systemBytes = system.driver === "image" ? tx.world.get(artifacts, system.digest)?.row.bytes : null;
   if (systemBytes === undefined)
     return {
       for: `the system of profile ${resolved.names.profile}, which is not among the artifacts`,
@@ -44,8 +44,8 @@ export function installPlan(
     };
   return sealed({
     action: "install" as const,
-    ...commonOf(d, disks.wipes, nonce),
-    assignment: digestOf(assignment),
+    ...commonOf(tx, disks.wipes, nonce),
+    assignment: computeDigest(assignment),
     profile: resolved.names.profile,
     system,
     systemBytes,
@@ -56,40 +56,40 @@ export function installPlan(
   });
 }
 
-export const wipePlan = (d: Draft, wipes: readonly DiskWipe[]): WipePlan =>
-  sealed({ action: "wipe" as const, ...commonOf(d, wipes, freshNonce(d)) });
+export const wipePlan = (tx: MachineTx, wipes: readonly DiskWipe[]): WipePlan =>
+  sealed({ action: "wipe" as const, ...commonOf(tx, wipes, freshNonce(tx)) });
 
-const freshNonce = ({ now, bits }: Draft): string => `${now}-${bits}`;
+const freshNonce = ({ now, bits }: MachineTx): string => `${now}-${bits}`;
 
 /** What a release or a retirement wipes: the disk that has the system, and those that the policy adds. */
-export function wipesOnLeaving(d: Draft): readonly DiskWipe[] | Wait {
-  const { row, facts } = d;
-  if (facts === undefined) return { for: "its facts", next: `aether machine inspect ${d.id}` };
-  const resolved = resolveClass(d.world, row.assignment?.class ?? "");
+export function wipesOnLeaving(tx: MachineTx): readonly DiskWipe[] | Wait {
+  const { row, facts } = tx;
+  if (facts === undefined) return { for: "its facts", next: `aether machine inspect ${tx.id}` };
+  const resolved = resolveClass(tx.world, row.assignment?.class ?? "");
   const policy = typeof resolved === "string" ? defaultDiskPolicy : resolved.diskPolicy;
   const id = row.systemDisk;
   const disk = id === null ? null : findPinned(id, facts.disks);
   const planned = id === null || disk === null ? planDisks(policy, facts.disks) : planAround(policy, { id, disk }, facts.disks);
   if (!("fault" in planned)) return planned.wipes;
-  return { for: `an operator: ${planned.message}`, next: `aether machine retire ${d.id} --keep-disks --reason TEXT` };
+  return { for: `an operator: ${planned.message}`, next: `aether machine retire ${tx.id} --keep-disks --reason TEXT` };
 }
 
-export const covers = (d: Draft, consent: Consent | null, wipes: readonly DiskWipe[]): boolean =>
-  consent?.cluster === d.cluster &&
+export const covers = (tx: MachineTx, consent: Consent | null, wipes: readonly DiskWipe[]): boolean =>
+  consent?.cluster === tx.cluster &&
   wipes.every((each) => consent.disks.includes(each.id) && (consent.coversData || !each.holdsData));
 
 /** What an operator gives by naming the machine to a command that wipes. */
-export const ownConsent = (d: Draft, wipes: readonly DiskWipe[]): Consent => ({
-  by: d.actor,
+export const ownConsent = (tx: MachineTx, wipes: readonly DiskWipe[]): Consent => ({
+  by: tx.actor,
   rule: null,
   disks: wipes.map(({ id }) => id),
   coversData: true,
-  cluster: d.cluster,
+  cluster: tx.cluster,
 });
 
 /** For a commissioned machine: the consent on record, that of its rule, or that of an approval. A rule consents only to the first write. */
-export function consentFor(d: Draft, { assignment, disks: { wipes }, consent: ofRule }: Assigned): Consent | Wait {
-  const { row, cluster } = d;
+export function consentFor(tx: MachineTx, { assignment, disks: { wipes }, consent: ofRule }: Assigned): Consent | Wait {
+  const { row, cluster } = tx;
   const rest = { disks: wipes.map(({ id }) => id), cluster };
   const offered = [
     row.consent,
@@ -98,18 +98,18 @@ export function consentFor(d: Draft, { assignment, disks: { wipes }, consent: of
       : null,
     row.approval?.cluster === cluster ? { by: row.approval.by, rule: null, coversData: false, ...rest } : null,
   ];
-  const given = offered.find((consent) => covers(d, consent, wipes));
+  const given = offered.find((consent) => covers(tx, consent, wipes));
   if (given !== undefined && given !== null) return given;
   const full = wipes.filter((each) => each.holdsData);
   return full.length === 0
-    ? { for: "an operator's approval", next: `aether machine approve ${d.id}` }
-    : consentWait(d, full, "install");
+    ? { for: "an operator's approval", next: `aether machine approve ${tx.id}` }
+    : consentWait(tx, full, "install");
 }
 
-export const consentWait = (d: Draft, wipes: readonly DiskWipe[], verb: Verb): Wait => ({
+export const consentWait = (tx: MachineTx, wipes: readonly DiskWipe[], verb: Verb): Wait => ({
   for: `an operator's consent to wipe ${wipes
     .slice(0, 4)
     .map(({ disk }) => diskText(disk))
     .join("; ")}${wipes.length > 4 ? "; …" : ""}`,
-  next: command(d, verb),
+  next: command(tx, verb),
 });

@@ -5,7 +5,7 @@ import type { BackupCodec } from "../../kernel/noun.ts";
 import { Kept, MachineRestored } from "./events.ts";
 import type { MachineRow } from "./state.ts";
 
-function keptOf({ identity, phase, serves, assignment, agentKey, system, systemDisk, keptAddress }: MachineRow): Kept {
+function toKeptState({ identity, phase, serves, assignment, agentKey, system, systemDisk, keptAddress }: MachineRow): Kept {
   const serving = serves && assignment !== null && agentKey !== null ? { assignment, agentKey, system, systemDisk } : null;
   return { identity, retired: phase === "retired", ...(keptAddress !== null && { keptAddress }), serving };
 }
@@ -14,14 +14,14 @@ export const machineBackup: BackupCodec<MachineRow> = {
   folder: "machines",
   v: 1,
   upcast: {},
-  wanted: keptOf,
+  wanted: toKeptState,
   observed: ({ identity: _identity, ...observed }) => observed,
   row: (wanted, observed) => ({ ...(observed as MachineRow), identity: (wanted as Kept).identity }),
   restore: (id, now, wanted) => {
     if (wanted === undefined) return "machines are not removed by a restore: aether machine retire MACHINE does it";
     return decoded(Kept, wanted, (kept) => {
       if (now === undefined) return [MachineRestored.of(id, kept)];
-      return isSameJson(keptOf(now), kept) ? [] : "the machine has changed since, and a restore cannot undo that";
+      return isSameJson(toKeptState(now), kept) ? [] : "the machine has changed since, and a restore cannot undo that";
     });
   },
 };

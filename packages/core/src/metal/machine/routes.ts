@@ -16,7 +16,7 @@ import {
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { forwardingWorld, type Stored, type World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { Explanation, InventoryShown, MachineDetail, MachineShown, WipePreview } from "./shapes.ts";
 import { explainMachine, showInventory, showMachine, shownWipes } from "./show.ts";
 import { findMachine, machines, type MachineRow } from "./state.ts";
@@ -152,7 +152,7 @@ export const machineRoutes = routeGroup("machines", "Hardware, from its discover
     success: WipePreview,
     read: (world, { params: { name }, query, index, now }) =>
       ofMachine(world, name, index, ({ id }) => {
-        const found = previewWipes(Draft.toRead(world, id, now), query.verb, query);
+        const found = previewWipes(MachineTx.toRead(world, id, now), query.verb, query);
         return "rejected" in found ? { wipes: [], refusal: found.message } : { wipes: shownWipes(found), refusal: null };
       }),
   }),

@@ -10,29 +10,29 @@ import type { Stored, World } from "../../kernel/world.ts";
 import { powers } from "../../fencing/power/state.ts";
 import { advance } from "./advance.ts";
 import { assign } from "./assignment.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { duplicateHold } from "./identity.ts";
 import { inventories } from "./inventories.ts";
 import { agentOf, isHeard, isNodeDrained, nodeOf } from "./its-node.ts";
 import type { Explanation, InventoryShown, MachineShown } from "./shapes.ts";
-import { deadlineOf, shellUntil, type MachineRow } from "./state.ts";
+import { phaseDeadline, shellUntil, type MachineRow } from "./state.ts";
 import { isWait } from "./waits.ts";
 
 /** What the machine waits for; null when it is at rest, or about to take a step. */
-export function waitsOf(world: World, id: string, now: number): MachineShown["waits"] {
-  const d = Draft.toRead(world, id, now);
-  const { row } = d;
-  const wait = advance(d);
-  if (wait === null || d.events.length > 0) return null;
-  const until = row.phase === "rescue" && !row.rescueEnded ? shellUntil(row) : deadlineOf(row);
+export function describeWait(world: World, id: string, now: number): MachineShown["waits"] {
+  const tx = MachineTx.toRead(world, id, now);
+  const { row } = tx;
+  const wait = advance(tx);
+  if (wait === null || tx.events.length > 0) return null;
+  const until = row.phase === "rescue" && !row.rescueEnded ? shellUntil(row) : phaseDeadline(row);
   return { for: wait.for, since: Math.max(row.since, row.request?.at ?? 0, row.attempt?.at ?? 0), until, next: wait.next };
 }
 
 /** `world` must have the machine. */
 export function showMachine(world: World, { id, row, version }: Stored<MachineRow>, now: number): MachineShown {
-  const d = Draft.toRead(world, id, now);
+  const tx = MachineTx.toRead(world, id, now);
   const { phase, since, identity, assignment, boot, request, failure, attempt, disks, inventory, system, report } = row;
-  const [agent, waits] = [agentOf(d), waitsOf(world, id, now)];
+  const [agent, waits] = [agentOf(tx), describeWait(world, id, now)];
   const isDegraded =
     row.hardwareChanged || (report !== null && (report.fault !== null || (system !== null && report.system !== system.digest)));
   return {
@@ -44,11 +44,11 @@ export function showMachine(world: World, { id, row, version }: Stored<MachineRo
     pool: (agent?.profile ?? assignment)?.pool ?? null,
     address: assignment?.address ?? boot?.address ?? agent?.address ?? null,
     identity,
-    power: powerOf(d),
-    link: boot !== null && !isHeard(d) ? "installer" : (agent?.contact ?? "none"),
-    health: isDegraded ? "degraded" : isHeard(d) && report !== null ? "healthy" : "unknown",
-    rollout: rolloutOf(world, row),
-    maintenance: isNodeDrained(d),
+    power: derivePowerState(tx),
+    link: boot !== null && !isHeard(tx) ? "installer" : (agent?.contact ?? "none"),
+    health: isDegraded ? "degraded" : isHeard(tx) && report !== null ? "healthy" : "unknown",
+    rollout: describeRollout(world, row),
+    maintenance: isNodeDrained(tx),
     waits,
     held: waits?.for.startsWith("an operator") === true,
     request: request && {
@@ -68,16 +68,16 @@ export function showMachine(world: World, { id, row, version }: Stored<MachineRo
   };
 }
 
-function powerOf(d: Draft): MachineShown["power"] {
-  const agent = agentOf(d);
+function derivePowerState(tx: MachineTx): MachineShown["power"] {
+  const agent = agentOf(tx);
   if (agent === undefined) return "unknown";
-  const ordered = d.world.get(powers, nodeOf(d));
-  const isOff = ordered?.row.state === "done" && ordered.row.action === "off" && (ordered.row.settling || !isHeard(d));
-  if (isOff || isProven(d.world, nodeOf(d), agent.incarnation)) return "off";
-  return isHeard(d) ? "on" : "unknown";
+  const ordered = tx.world.get(powers, nodeOf(tx));
+  const isOff = ordered?.row.state === "done" && ordered.row.action === "off" && (ordered.row.settling || !isHeard(tx));
+  if (isOff || isProven(tx.world, nodeOf(tx), agent.incarnation)) return "off";
+  return isHeard(tx) ? "on" : "unknown";
 }
 
-function rolloutOf(world: World, { system, assignment }: MachineRow): MachineShown["rollout"] {
+function describeRollout(world: World, { system, assignment }: MachineRow): MachineShown["rollout"] {
   const resolved = resolveClass(world, assignment?.class ?? "");
   if (system === null || typeof resolved === "string") return "none";
   return systemDigest(resolved.profile.system) === system.digest ? "current" : "outdated";
@@ -90,13 +90,13 @@ const noFacts = (id: string): Rejection =>
   reject("not_found", `machine ${id} has not sent its facts yet`, `aether machine show ${id}`);
 
 export function explainMachine(world: World, id: string, now: number): Omit<Explanation, "index"> | Rejection {
-  const d = Draft.toRead(world, id, now);
-  const { facts, row } = d;
+  const tx = MachineTx.toRead(world, id, now);
+  const { facts, row } = tx;
   if (facts === undefined) return noFacts(id);
   const matched = matchRules(world, facts);
   const resolved = resolveClass(world, row.choice?.class ?? (matched.outcome === "matched" ? matched.class : ""));
   const verdicts = typeof resolved === "string" ? [] : explainDisks(resolved.diskPolicy, facts.disks);
-  const assigned = duplicateHold(d) ?? assign(d);
+  const assigned = duplicateHold(tx) ?? assign(tx);
   // The rules have no say in what a machine in service is.
   const isInService = row.serves && row.request === null && row.phase !== "failed";
   return {

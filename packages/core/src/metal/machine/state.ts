@@ -131,7 +131,7 @@ export const machines: Table<
     uses: ({ assignment }) => (assignment === null ? [] : [`class/${assignment.class}`]),
   },
   due: (row) => {
-    const due = Math.min(deadlineOf(row) ?? Infinity, tokenExpiry(row) ?? Infinity);
+    const due = Math.min(phaseDeadline(row) ?? Infinity, tokenExpiry(row) ?? Infinity);
     return due === Infinity ? null : due;
   },
 };
@@ -140,7 +140,7 @@ export const tokenExpiry = ({ grant }: MachineRow): number | null =>
   grant === null || grant.used ? null : grant.at + machineTimes.tokenMs;
 
 /** When the phase ends by itself. */
-export function deadlineOf({ phase, since, boot, attempt, plan, grant }: MachineRow): number | null {
+export function phaseDeadline({ phase, since, boot, attempt, plan, grant }: MachineRow): number | null {
   const heard = Math.max(since, attempt?.at ?? 0);
   if (phase === "discovered") return boot === null ? null : Math.max(since, boot.at) + machineTimes.inspectMs;
   if (phase === "install-pending") return since + machineTimes.planMs;

@@ -7,7 +7,7 @@ import { forwardingWorld } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { advance } from "./advance.ts";
 import * as verbs from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { machineBackup } from "./restore.ts";
 import { fleetWith, MachineBench, minute, outcome, sha, someData, withRootDisk, type Box } from "./testing/machine-bench.ts";
 
@@ -115,8 +115,10 @@ describe("reinstall", () => {
           ? ([{ id: "db.data" }] as never)
           : bench.world.by(table, index, key),
     };
-    expect(advance(Draft.toRead(withVolume, box.name, bench.now))?.for).toBe("another copy of volume db.data, or its deletion");
-    expect(advance(Draft.toRead(bench.world, box.name, bench.now))?.for).toBe("it to boot the image");
+    expect(advance(MachineTx.toRead(withVolume, box.name, bench.now))?.for).toBe(
+      "another copy of volume db.data, or its deletion",
+    );
+    expect(advance(MachineTx.toRead(bench.world, box.name, bench.now))?.for).toBe("it to boot the image");
   });
 
   it("that never reaches the installer fails, and the untouched machine can serve again", () => {

@@ -1,5 +1,5 @@
 /** The rules of what operators ask for. */
-import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import type { DiskWipe } from "../objects/disks.ts";
 import { resolveClass } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -8,7 +8,7 @@ import { members } from "../../cluster/member/state.ts";
 import { advance, fail, returnToService } from "./advance.ts";
 import { assign, ownLabels } from "./assignment.ts";
 import * as commands from "./commands.ts";
-import { Draft } from "./draft.ts";
+import { MachineTx } from "./transaction.ts";
 import { decided, tooManyMachines } from "./enrollment.ts";
 import * as events from "./events.ts";
 import { duplicateHold } from "./identity.ts";
@@ -38,82 +38,88 @@ const beforePlan: readonly Phase[] = ["discovered", "inspected", "commissioned"]
 
 export const noMachine = (name: string): Rejection =>
   reject("not_found", `there is no machine ${JSON.stringify(name.slice(0, 64))}`, "aether machine list shows the machines");
-const illegal = (d: Draft, hint: string): Rejection => reject("illegal_transition", `machine ${d.id} is ${d.row.phase}`, hint);
-const blocked = (d: Draft, wait: Wait): Rejection => reject("conflict", `machine ${d.id} has to wait for ${wait.for}`, wait.next);
+const illegal = (tx: MachineTx, hint: string): Rejection =>
+  reject("illegal_transition", `machine ${tx.id} is ${tx.row.phase}`, hint);
+const blocked = (tx: MachineTx, wait: Wait): Rejection =>
+  reject("conflict", `machine ${tx.id} has to wait for ${wait.for}`, wait.next);
 
 export const verbRules = [
-  commands.ApproveMachine.decidedBy(withDraft(approve)),
+  commands.ApproveMachine.decidedBy(withTx(approve)),
   commands.InstallMachine.decidedBy(
-    withDraft((d, asked) =>
-      withNode.includes(d.row.phase) ? illegal(d, `to wipe it: aether machine reinstall ${d.id}`) : install(d, asked),
+    withTx((tx, asked) =>
+      withNode.includes(tx.row.phase) ? illegal(tx, `to wipe it: aether machine reinstall ${tx.id}`) : install(tx, asked),
     ),
   ),
   commands.ReinstallMachine.decidedBy(
-    withDraft((d, asked) => (withNode.includes(d.row.phase) ? reprovision(d, "reinstall", asked) : install(d, asked))),
+    withTx((tx, asked) => (withNode.includes(tx.row.phase) ? reprovision(tx, "reinstall", asked) : install(tx, asked))),
   ),
   commands.ReleaseMachine.decidedBy(
-    withDraft((d, asked) =>
-      withNode.includes(d.row.phase)
-        ? reprovision(d, "release", asked)
+    withTx((tx, asked) =>
+      withNode.includes(tx.row.phase)
+        ? reprovision(tx, "release", asked)
         : illegal(
-            d,
-            d.row.phase === "failed" ? `first: aether machine rescue ${d.id}` : "only a machine that has a node is released",
+            tx,
+            tx.row.phase === "failed" ? `first: aether machine rescue ${tx.id}` : "only a machine that has a node is released",
           ),
     ),
   ),
-  commands.RetireMachine.decidedBy(withDraft(retire)),
+  commands.RetireMachine.decidedBy(withTx(retire)),
   commands.RescueMachine.decidedBy(
-    withDraft((d, { force = false, reason = "" }) => {
-      const { phase, rescueEnded, inspecting } = d.row;
-      if (phase === "rescue" && !rescueEnded && !inspecting && d.now < shellUntil(d.row)) return decided(d);
+    withTx((tx, { force = false, reason = "" }) => {
+      const { phase, rescueEnded, inspecting } = tx.row;
+      if (phase === "rescue" && !rescueEnded && !inspecting && tx.now < shellUntil(tx.row)) return decided(tx);
       if (phase !== "active" && phase !== "rescue" && !allows(phase, "MachineRescueEntered"))
-        return illegal(d, "only a machine that has a system, or has failed, is rescued");
-      if (isMember(d) && !isNodeDrained(d))
-        return reject("quorum_at_risk", `machine ${d.id} runs the member ${nodeOf(d)}`, `first: aether node drain ${nodeOf(d)}`);
-      const shortfall = shortfallWithout(d);
+        return illegal(tx, "only a machine that has a system, or has failed, is rescued");
+      if (isMember(tx) && !isNodeDrained(tx))
+        return reject(
+          "quorum_at_risk",
+          `machine ${tx.id} runs the member ${nodeOf(tx)}`,
+          `first: aether node drain ${nodeOf(tx)}`,
+        );
+      const shortfall = shortfallWithout(tx);
       if (shortfall !== null)
-        return reject("quorum_at_risk", `${nodeOf(d)} cannot be spared: ${shortfall}`, "bring members back, or add some first");
-      request(d, "rescue", force, reason);
-      return decided(d);
+        return reject("quorum_at_risk", `${nodeOf(tx)} cannot be spared: ${shortfall}`, "bring members back, or add some first");
+      request(tx, "rescue", force, reason);
+      return decided(tx);
     }),
   ),
   commands.EndMachineRescue.decidedBy(
-    withDraft((d) => {
-      if (d.row.phase !== "rescue")
-        return d.row.request?.purpose === "rescue" ? cancel(d) : illegal(d, "there is no rescue to end");
-      if (!d.row.rescueEnded) d.add(events.MachineRescueEnded.of(d.id, {}));
-      return decided(d);
+    withTx((tx) => {
+      if (tx.row.phase !== "rescue")
+        return tx.row.request?.purpose === "rescue" ? cancel(tx) : illegal(tx, "there is no rescue to end");
+      if (!tx.row.rescueEnded) tx.add(events.MachineRescueEnded.of(tx.id, {}));
+      return decided(tx);
     }),
   ),
   commands.InspectMachine.decidedBy(
-    withDraft((d) => {
-      const { phase, serves, grant } = d.row;
-      if (phase === "retired" || grant !== null) return illegal(d, "it cannot be inspected now");
-      const isAfresh = phase === "failed" && !serves && agentOf(d) === undefined;
-      d.add((isAfresh ? events.MachineRediscovered : events.MachineInspectionRequested).of(d.id, {}));
-      return decided(d);
+    withTx((tx) => {
+      const { phase, serves, grant } = tx.row;
+      if (phase === "retired" || grant !== null) return illegal(tx, "it cannot be inspected now");
+      const isAfresh = phase === "failed" && !serves && agentOf(tx) === undefined;
+      tx.add((isAfresh ? events.MachineRediscovered : events.MachineInspectionRequested).of(tx.id, {}));
+      return decided(tx);
     }),
   ),
-  commands.CancelMachine.decidedBy(withDraft(cancel)),
+  commands.CancelMachine.decidedBy(withTx(cancel)),
   commands.FailMachine.decidedBy(
-    withDraft((d, { reason }) => {
-      if (d.row.phase === "failed") return decided(d);
+    withTx((tx, { reason }) => {
+      if (tx.row.phase === "failed") return decided(tx);
       if (reason.trim() === "") return needsReason("marking it as failed");
-      if (!allows(d.row.phase, "MachineFailed")) return illegal(d, `to take it out of use: aether machine retire ${d.id}`);
-      fail(d, "operator", reason);
-      return decided(d);
+      if (!allows(tx.row.phase, "MachineFailed")) return illegal(tx, `to take it out of use: aether machine retire ${tx.id}`);
+      fail(tx, "operator", reason);
+      return decided(tx);
     }),
   ),
   commands.ForgetMachine.decidedBy(
-    withDraft((d) => {
-      if (d.row.phase !== "retired") return illegal(d, `first: aether machine retire ${d.id}`);
-      const versions = d.world.by(inventories, "machine", d.id).map(({ id }) => InventoryForgotten.of(id, {}));
-      return { events: [...versions, events.MachineForgotten.of(d.id, {})] };
+    withTx((tx) => {
+      if (tx.row.phase !== "retired") return illegal(tx, `first: aether machine retire ${tx.id}`);
+      const versions = tx.world.by(inventories, "machine", tx.id).map(({ id }) => InventoryForgotten.of(id, {}));
+      return { events: [...versions, events.MachineForgotten.of(tx.id, {})] };
     }),
   ),
   commands.AdoptMachine.decidedBy((world, { id: node }, context) => {
     const agent = world.get(agents, node)?.row;
-    if (agent === undefined || agent.key === null || standingOf(agent) !== "active") {
+    if (agent === undefined || agent.key === null || agentLifecycle(agent) !== "active") {
       const message =
         world.get(members, node) === undefined ? `there is no node ${node}` : `node ${node} is a member without an agent`;
       return reject("not_found", message, "aether node list shows the nodes and their roles");
@@ -131,201 +137,208 @@ export const verbRules = [
     if (agent.report.state.level < 5)
       return reject("feature_level", `the agent of node ${node} is older than 0.5.0`, "upgrade it first");
     if (world.count(machines) >= machinesMax) return tooManyMachines;
-    const d = new Draft(world, findMachine(world, node) === undefined ? node : `m-${context.bits.slice(0, 12)}`, context);
+    const tx = new MachineTx(world, findMachine(world, node) === undefined ? node : `m-${context.bits.slice(0, 12)}`, context);
     const { limits: _limits, ...profile } = agent.profile;
     const failureDomain = profile.labels["failure-domain"] ?? null;
     const assignment = { node, ...profile, failureDomain, address: null, source: "adopted", rule: null } as const;
-    d.add(events.MachineAdopted.of(d.id, { assignment, agentKey: agent.key }));
-    return decided(d, { machine: d.id });
+    tx.add(events.MachineAdopted.of(tx.id, { assignment, agentKey: agent.key }));
+    return decided(tx, { machine: tx.id });
   }),
   commands.AdvanceMachine.decidedBy((world, { id }, context) =>
-    world.get(machines, id) === undefined ? { events: [] } : decided(new Draft(world, id, context)),
+    world.get(machines, id) === undefined ? { events: [] } : decided(new MachineTx(world, id, context)),
   ),
 ];
 
 /** The rule sees the machine after the steps that were due. */
-function withDraft<C extends Command>(rule: (d: Draft, command: C) => Decision): Decide<C> {
+function withTx<C extends Command>(rule: (tx: MachineTx, command: C) => Decision): Decide<C> {
   return (world, command, context) => {
     if (world.get(machines, command.id) === undefined) return noMachine(command.id);
-    const d = new Draft(world, command.id, context);
-    advance(d);
-    return rule(d, command);
+    const tx = new MachineTx(world, command.id, context);
+    advance(tx);
+    return rule(tx, command);
   };
 }
 
 const needsReason = (what: string): Rejection =>
   reject("invalid", `${what} needs a reason`, "say why with --reason TEXT: it stays in the history");
 
-function approve(d: Draft, asked: Asked): Decision {
-  const { phase, clash, hardwareChanged, serves } = d.row;
+function approve(tx: MachineTx, asked: Asked): Decision {
+  const { phase, clash, hardwareChanged, serves } = tx.row;
   const isChoosing = (asked.class ?? asked.pool ?? asked.node) !== undefined;
   if (!beforePlan.includes(phase) && isChoosing)
-    return illegal(d, `to give it another class: aether machine reinstall ${d.id} --class CLASS`);
-  if (phase === "retired") return illegal(d, `to use it again: aether machine forget ${d.id}`);
-  const isDuplicate = duplicateHold(d) !== null;
+    return illegal(tx, `to give it another class: aether machine reinstall ${tx.id} --class CLASS`);
+  if (phase === "retired") return illegal(tx, `to use it again: aether machine forget ${tx.id}`);
+  const isDuplicate = duplicateHold(tx) !== null;
   if (phase === "failed" && !isDuplicate) {
-    if (!serves) return illegal(d, `it has no system that has served: aether machine install ${d.id}`);
-    if (!isHeard(d)) return illegal(d, `its agent is not heard: boot it from its disk, or: aether machine reinstall ${d.id}`);
-    returnToService(d, "");
+    if (!serves) return illegal(tx, `it has no system that has served: aether machine install ${tx.id}`);
+    if (!isHeard(tx)) return illegal(tx, `its agent is not heard: boot it from its disk, or: aether machine reinstall ${tx.id}`);
+    returnToService(tx, "");
   }
-  const refusal = choose(d, asked);
+  const refusal = choose(tx, asked);
   if (refusal !== null) return refusal;
-  if (beforePlan.includes(d.row.phase) || isDuplicate || clash !== null || hardwareChanged)
-    d.add(events.MachineApproved.of(d.id, { distinct: isDuplicate, cluster: d.cluster }));
-  return decided(d);
+  if (beforePlan.includes(tx.row.phase) || isDuplicate || clash !== null || hardwareChanged)
+    tx.add(events.MachineApproved.of(tx.id, { distinct: isDuplicate, cluster: tx.cluster }));
+  return decided(tx);
 }
 
 /** Records class, pool and name, where they are given or where the machine has a node whose profile it keeps. */
-function choose(d: Draft, asked: Asked, keeps = false): Rejection | null {
+function choose(tx: MachineTx, asked: Asked, keeps = false): Rejection | null {
   if (!keeps && (asked.class ?? asked.pool ?? asked.node) === undefined) return null;
-  const { assignment, choice: before } = d.row;
-  const has = (keeps ? agentOf(d)?.profile : undefined) ?? assignment ?? before;
+  const { assignment, choice: before } = tx.row;
+  const has = (keeps ? agentOf(tx)?.profile : undefined) ?? assignment ?? before;
   const name = asked.class ?? has?.class;
-  if (name === undefined) return reject("invalid", `machine ${d.id} has no class yet`, "name one with --class");
-  const resolved = resolveClass(d.world, name);
+  if (name === undefined) return reject("invalid", `machine ${tx.id} has no class yet`, "name one with --class");
+  const resolved = resolveClass(tx.world, name);
   if (typeof resolved === "string")
     return reject("conflict", resolved, "name another with --class; aether fleet class list shows them");
   const node = asked.node ?? assignment?.node ?? before?.node ?? null;
-  const choice = { class: name, pool: asked.pool ?? has?.pool ?? "default", labels: ownLabels(d, has), node };
-  if (!isSameJson(choice, before)) d.add(events.MachineClassChosen.of(d.id, choice));
-  if (!beforePlan.includes(d.row.phase)) return null;
+  const choice = { class: name, pool: asked.pool ?? has?.pool ?? "default", labels: ownLabels(tx, has), node };
+  if (!isSameJson(choice, before)) tx.add(events.MachineClassChosen.of(tx.id, choice));
+  if (!beforePlan.includes(tx.row.phase)) return null;
   // The new assignment first: it ends what was approved for the old one.
-  if (d.row.phase === "commissioned") d.add(events.MachineUnassigned.of(d.id, { reason: "an operator has chosen its class" }));
+  if (tx.row.phase === "commissioned") tx.add(events.MachineUnassigned.of(tx.id, { reason: "an operator has chosen its class" }));
   return null;
 }
 
 /** The consent is for the disks that the operator was shown. */
-function consent(d: Draft, wipes: readonly DiskWipe[], { disks: shown }: Asked): Rejection | null {
-  const given = ownConsent(d, wipes);
+function consent(tx: MachineTx, wipes: readonly DiskWipe[], { disks: shown }: Asked): Rejection | null {
+  const given = ownConsent(tx, wipes);
   if (shown !== undefined && given.disks.some((id) => !shown.includes(id)))
     return reject(
       "stale",
-      `machine ${d.id} would have other disks wiped: ${given.disks.join(", ")}`,
-      `see: aether fleet enrollment explain ${d.id}`,
+      `machine ${tx.id} would have other disks wiped: ${given.disks.join(", ")}`,
+      `see: aether fleet enrollment explain ${tx.id}`,
     );
-  d.add(events.WipeConsented.of(d.id, given));
+  tx.add(events.WipeConsented.of(tx.id, given));
   return null;
 }
 
 /** Why its node cannot be given up, now or after a drain; or null. */
-function nodeRefusal(d: Draft, verb: Verb, { force = false, reason = "" }: Asked, drains: boolean): Rejection | null {
-  if (isMember(d))
+function nodeRefusal(tx: MachineTx, verb: Verb, { force = false, reason = "" }: Asked, drains: boolean): Rejection | null {
+  if (isMember(tx))
     return reject(
       "quorum_at_risk",
-      `machine ${d.id} runs the member ${nodeOf(d)}`,
-      `first remove that member: aether node shutdown ${nodeOf(d)}`,
+      `machine ${tx.id} runs the member ${nodeOf(tx)}`,
+      `first remove that member: aether node shutdown ${nodeOf(tx)}`,
     );
-  if (agentOf(d)?.managed === true)
-    return reject("conflict", `node ${nodeOf(d)} belongs to the cluster's provider`, "aether cluster scale removes it");
+  if (agentOf(tx)?.managed === true)
+    return reject("conflict", `node ${nodeOf(tx)} belongs to the cluster's provider`, "aether cluster scale removes it");
   if (force) return reason.trim() === "" ? needsReason("--force") : null;
-  const wait = drains ? null : (workLeft(d, verb) ?? dataLeft(d, verb));
-  return wait === null ? null : blocked(d, wait);
+  const wait = drains ? null : (workLeft(tx, verb) ?? dataLeft(tx, verb));
+  return wait === null ? null : blocked(tx, wait);
 }
 
-function install(d: Draft, asked: Asked): Decision {
-  const { phase, plan: running } = d.row;
+function install(tx: MachineTx, asked: Asked): Decision {
+  const { phase, plan: running } = tx.row;
   const isChoosing = (asked.class ?? asked.pool ?? asked.node) !== undefined;
   if (running !== null)
     return isChoosing
-      ? illegal(d, `first: aether machine cancel ${d.id}`)
-      : decided(d, { disks: running.wipes.map(({ id }) => id) });
-  if (phase === "retired") return illegal(d, `to use it again: aether machine forget ${d.id}`);
+      ? illegal(tx, `first: aether machine cancel ${tx.id}`)
+      : decided(tx, { disks: running.wipes.map(({ id }) => id) });
+  if (phase === "retired") return illegal(tx, `to use it again: aether machine forget ${tx.id}`);
   // Its system runs, so it goes the way of an active one: its agent boots the installer, and no other box can take its place before.
-  if (phase === "failed" && d.row.serves && isHeard(d)) {
-    d.add(events.MachineActivated.of(d.id, {}));
-    return reprovision(d, "reinstall", asked);
+  if (phase === "failed" && tx.row.serves && isHeard(tx)) {
+    tx.add(events.MachineActivated.of(tx.id, {}));
+    return reprovision(tx, "reinstall", asked);
   }
   const isAgain = !beforePlan.includes(phase);
-  const refusal = nodeRefusal(d, "install", asked, false) ?? choose(d, asked, isAgain && d.row.serves);
+  const refusal = nodeRefusal(tx, "install", asked, false) ?? choose(tx, asked, isAgain && tx.row.serves);
   if (refusal !== null) return refusal;
-  const assigned = duplicateHold(d) ?? assign(d);
-  if (isWait(assigned)) return blocked(d, assigned);
-  const plan = installPlan(d, assigned);
-  if (isWait(plan)) return blocked(d, plan);
-  const unseen = consent(d, assigned.disks.wipes, asked);
+  const assigned = duplicateHold(tx) ?? assign(tx);
+  if (isWait(assigned)) return blocked(tx, assigned);
+  const plan = installPlan(tx, assigned);
+  if (isWait(plan)) return blocked(tx, plan);
+  const unseen = consent(tx, assigned.disks.wipes, asked);
   if (unseen !== null) return unseen;
   if (isAgain) {
-    dismissAgent(d, `machine ${d.id} is installed again`);
-    d.add(events.MachinePlanned.of(d.id, { plan, assignment: assigned.assignment }));
+    dismissAgent(tx, `machine ${tx.id} is installed again`);
+    tx.add(events.MachinePlanned.of(tx.id, { plan, assignment: assigned.assignment }));
   }
-  return decided(d, { disks: plan.wipes.map(({ id }) => id) });
+  return decided(tx, { disks: plan.wipes.map(({ id }) => id) });
 }
 
-function request(d: Draft, purpose: events.Purpose, force: boolean, reason: string): void {
-  const wasDrained = d.row.request?.wasDrained ?? isNodeDrained(d);
-  d.add(events.MachineRequestMade.of(d.id, { purpose, reason, force, wasDrained }));
-  drainNode(d, `${purpose} of machine ${d.id}`);
-  if (d.row.phase === "active") d.add(events.MachineDrainStarted.of(d.id, {}));
+function request(tx: MachineTx, purpose: events.Purpose, force: boolean, reason: string): void {
+  const wasDrained = tx.row.request?.wasDrained ?? isNodeDrained(tx);
+  tx.add(events.MachineRequestMade.of(tx.id, { purpose, reason, force, wasDrained }));
+  drainNode(tx, `${purpose} of machine ${tx.id}`);
+  if (tx.row.phase === "active") tx.add(events.MachineDrainStarted.of(tx.id, {}));
 }
 
-function reprovision(d: Draft, purpose: "reinstall" | "release" | "retire", asked: Asked): Decision {
-  const { phase, plan } = d.row;
+function reprovision(tx: MachineTx, purpose: "reinstall" | "release" | "retire", asked: Asked): Decision {
+  const { phase, plan } = tx.row;
   if (plan !== null)
-    return d.row.request?.purpose === purpose
-      ? decided(d, { disks: plan.wipes.map(({ id }) => id) })
-      : illegal(d, "wait for the end of its wipe");
+    return tx.row.request?.purpose === purpose
+      ? decided(tx, { disks: plan.wipes.map(({ id }) => id) })
+      : illegal(tx, "wait for the end of its wipe");
   const refusal =
-    nodeRefusal(d, purpose, asked, phase === "active" || phase === "draining") ??
-    (purpose === "reinstall" ? choose(d, asked, true) : null);
+    nodeRefusal(tx, purpose, asked, phase === "active" || phase === "draining") ??
+    (purpose === "reinstall" ? choose(tx, asked, true) : null);
   if (refusal !== null) return refusal;
-  const wipes = purpose === "reinstall" ? wipesOnInstall(d) : wipesOnLeaving(d);
-  if (isWait(wipes)) return blocked(d, wipes);
-  request(d, purpose, asked.force === true, asked.reason ?? "");
-  const unseen = consent(d, wipes, asked);
+  const wipes = purpose === "reinstall" ? wipesOnInstall(tx) : wipesOnLeaving(tx);
+  if (isWait(wipes)) return blocked(tx, wipes);
+  request(tx, purpose, asked.force === true, asked.reason ?? "");
+  const unseen = consent(tx, wipes, asked);
   if (unseen !== null) return unseen;
-  if (phase === "rescue") d.add(events.MachineReprovisioningStarted.of(d.id, {}));
-  return decided(d, { disks: wipes.map(({ id }) => id) });
+  if (phase === "rescue") tx.add(events.MachineReprovisioningStarted.of(tx.id, {}));
+  return decided(tx, { disks: wipes.map(({ id }) => id) });
 }
 
-function wipesOnInstall(d: Draft): readonly DiskWipe[] | Wait {
-  const assigned = assign(d);
+function wipesOnInstall(tx: MachineTx): readonly DiskWipe[] | Wait {
+  const assigned = assign(tx);
   if (isWait(assigned)) {
-    const refresh = `; if its hardware has changed: aether machine rescue ${d.id}, then aether machine inspect ${d.id}`;
-    return d.row.serves && !isHeard(d) ? { ...assigned, next: assigned.next + refresh } : assigned;
+    const refresh = `; if its hardware has changed: aether machine rescue ${tx.id}, then aether machine inspect ${tx.id}`;
+    return tx.row.serves && !isHeard(tx) ? { ...assigned, next: assigned.next + refresh } : assigned;
   }
-  const plan = installPlan(d, assigned);
+  const plan = installPlan(tx, assigned);
   return isWait(plan) ? plan : assigned.disks.wipes;
 }
 
-function retire(d: Draft, asked: typeof commands.RetireMachine.Type): Decision {
+function retire(tx: MachineTx, asked: typeof commands.RetireMachine.Type): Decision {
   const { keepDisks = false, force = false, reason = "" } = asked;
-  const { phase, disks } = d.row;
-  if (phase === "retired") return decided(d, { disks: [] });
-  if (withNode.includes(phase) && !keepDisks) return reprovision(d, "retire", asked);
+  const { phase, disks } = tx.row;
+  if (phase === "retired") return decided(tx, { disks: [] });
+  if (withNode.includes(phase) && !keepDisks) return reprovision(tx, "retire", asked);
   const drains = phase === "active" || phase === "draining";
-  if (!drains && !allows(phase, "MachineRetired")) return illegal(d, `first: aether machine fail ${d.id} --reason TEXT`);
+  if (!drains && !allows(phase, "MachineRetired")) return illegal(tx, `first: aether machine fail ${tx.id} --reason TEXT`);
   if (disks !== "clean" && !keepDisks) {
     const wiped =
-      phase === "failed" ? `to wipe it, first: aether machine rescue ${d.id}; to keep its data` : "its disks cannot be wiped now";
-    return illegal(d, `${wiped}: aether machine retire ${d.id} --keep-disks --reason TEXT`);
+      phase === "failed"
+        ? `to wipe it, first: aether machine rescue ${tx.id}; to keep its data`
+        : "its disks cannot be wiped now";
+    return illegal(tx, `${wiped}: aether machine retire ${tx.id} --keep-disks --reason TEXT`);
   }
   if (disks !== "clean" && reason.trim() === "") return needsReason("leaving data on its disks");
-  const refusal = nodeRefusal(d, "retire-unwiped", asked, drains);
+  const refusal = nodeRefusal(tx, "retire-unwiped", asked, drains);
   if (refusal !== null) return refusal;
-  if (drains) request(d, "retire-unwiped", force, reason);
+  if (drains) request(tx, "retire-unwiped", force, reason);
   else {
-    dismissAgent(d, `machine ${d.id} was retired`);
-    d.add(events.MachineRetired.of(d.id, { reason, plan: null }));
+    dismissAgent(tx, `machine ${tx.id} was retired`);
+    tx.add(events.MachineRetired.of(tx.id, { reason, plan: null }));
   }
-  return decided(d, { disks: [] });
+  return decided(tx, { disks: [] });
 }
 
-function cancel(d: Draft): Decision {
-  const { phase, plan, request: asked, consent: given, approval } = d.row;
-  const why = `${d.actor} cancelled it`;
-  if (phase === "rescue") return illegal(d, `aether machine rescue ${d.id} --end`);
-  if (phase === "install-pending") d.add(events.MachinePlanWithdrawn.of(d.id, { reason: why, next: "ask" }));
-  else if (plan !== null) fail(d, "cancelled", why);
-  else if (asked !== null && (phase === "draining" || phase === "reprovisioning")) returnToService(d, why);
-  else if ((asked ?? given ?? approval) !== null) d.add(events.MachineRequestCancelled.of(d.id, {}));
-  else return illegal(d, "there is nothing to cancel");
-  return decided(d);
+function cancel(tx: MachineTx): Decision {
+  const { phase, plan, request: asked, consent: given, approval } = tx.row;
+  const why = `${tx.actor} cancelled it`;
+  if (phase === "rescue") return illegal(tx, `aether machine rescue ${tx.id} --end`);
+  if (phase === "install-pending") tx.add(events.MachinePlanWithdrawn.of(tx.id, { reason: why, next: "ask" }));
+  else if (plan !== null) fail(tx, "cancelled", why);
+  else if (asked !== null && (phase === "draining" || phase === "reprovisioning")) returnToService(tx, why);
+  else if ((asked ?? given ?? approval) !== null) tx.add(events.MachineRequestCancelled.of(tx.id, {}));
+  else return illegal(tx, "there is nothing to cancel");
+  return decided(tx);
 }
 
 /** What a verb would wipe now, or why it cannot. Nothing is recorded. */
-export function previewWipes(d: Draft, verb: "install" | "release", asked: Omit<Asked, "id">): readonly DiskWipe[] | Rejection {
-  const refusal = verb === "install" ? choose(d, { ...asked, id: d.id }, withNode.includes(d.row.phase) || d.row.serves) : null;
+export function previewWipes(
+  tx: MachineTx,
+  verb: "install" | "release",
+  asked: Omit<Asked, "id">,
+): readonly DiskWipe[] | Rejection {
+  const refusal =
+    verb === "install" ? choose(tx, { ...asked, id: tx.id }, withNode.includes(tx.row.phase) || tx.row.serves) : null;
   if (refusal !== null) return refusal;
-  const wipes = verb === "install" ? wipesOnInstall(d) : wipesOnLeaving(d);
-  return isWait(wipes) ? blocked(d, wipes) : wipes;
+  const wipes = verb === "install" ? wipesOnInstall(tx) : wipesOnLeaving(tx);
+  return isWait(wipes) ? blocked(tx, wipes) : wipes;
 }

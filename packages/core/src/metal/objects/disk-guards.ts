@@ -14,11 +14,11 @@ type Trait = keyof typeof diskTraits;
 
 export const guardRemedy = "name the disk by its serial or wwn, which `aether machine inventory` lists";
 
-export const guards = (hints: DiskHints, disk: Disk): boolean => verdictOf(hints, disk, []) === true;
+export const guards = (hints: DiskHints, disk: Disk): boolean => evaluateHints(hints, disk, []) === true;
 
 /** Why it is unclear whether the hints mean `disk`, one of the machine's `disks`. */
 export function doubtAbout(hints: DiskHints, disk: Disk, disks: readonly Disk[]): string | undefined {
-  const verdict = verdictOf(hints, disk, disks);
+  const verdict = evaluateHints(hints, disk, disks);
   return typeof verdict === "string" ? verdict : undefined;
 }
 
@@ -30,7 +30,7 @@ export const unreadableGuards = (hints: DiskHints, path: Fault["path"]): readonl
       .map((value) => ({ path: [...path, fileKeyOf(trait)], message: unreadableText(trait, value), hint: guardRemedy })),
   );
 
-function verdictOf(hints: DiskHints, disk: Disk, disks: readonly Disk[]): Verdict {
+function evaluateHints(hints: DiskHints, disk: Disk, disks: readonly Disk[]): Verdict {
   const verdicts = conditionsOf(hints).map(([trait, expression]) => conditionVerdict(trait, expression, disk, disks));
   return !verdicts.includes(false) && (verdicts.find((verdict) => verdict !== true) ?? true);
 }

@@ -22,7 +22,7 @@ export function parseSpelling(trait: string, value: string): Spelling | null {
   if (identifiers.has(trait)) return parseIdentifier(value) ?? (trait === "serial" ? plainSerial(value) : null);
   if (trait === "wwnVendorExtension") return { fact: trait, means: (disk) => hexOf(disk[trait]) === hexOf(value) };
   if (trait === "vendor") return { fact: trait, means: ({ vendor }) => udevText(vendor) === udevText(value) };
-  if (trait === "model") return { fact: trait, means: ({ model }) => overlapOf(model, value) === udevText(model).length };
+  if (trait === "model") return { fact: trait, means: ({ model }) => measureOverlap(model, value) === udevText(model).length };
   if (trait === "hctl") {
     const address = /^\[?(\d+:\d+:\d+:\d+)\]?$/.exec(value)?.[1];
     return address === undefined ? null : { fact: trait, means: ({ hctl }) => hctl === address };
@@ -47,7 +47,7 @@ export function isReadablePattern(trait: string, pattern: string): boolean {
 }
 
 /** For `<in> part`: whether the part may go on where sysfs has cut the model. */
-export const mayContinueModel = ({ model }: Disk, part: string): boolean => overlapOf(model, part) >= 4;
+export const mayContinueModel = ({ model }: Disk, part: string): boolean => measureOverlap(model, part) >= 4;
 
 function parseIdentifier(value: string): Spelling | null {
   const bare = value
@@ -101,7 +101,7 @@ const hexOf = (wwn: string): string =>
     .replace(/^[23](?=(?:[\da-f]{16}){1,2}$)/, "");
 
 /** How many characters at the end of a model begin `text`. Only a model that is cut may go on in it. */
-function overlapOf(model: string, text: string): number {
+function measureOverlap(model: string, text: string): number {
   const [shown, wanted] = [udevText(model), udevText(text)];
   if (model.length < cutModelChars) return shown === wanted ? shown.length : -1;
   return Array.from({ length: shown.length }, (_, at) => shown.slice(at)).find((end) => wanted.startsWith(end))?.length ?? -1;

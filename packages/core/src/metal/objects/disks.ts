@@ -6,7 +6,7 @@ import type { Disk } from "../hardware/inventory.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { doubtAbout, guardRemedy, guards } from "./disk-guards.ts";
 import type { DiskLayout, DiskPolicy, Wipe } from "./objects.ts";
-import { checked, checksOf, checkText, diskTraits, selects, type DiskHints } from "./traits.ts";
+import { checked, evaluateSelector, checkText, diskTraits, selects, type DiskHints } from "./traits.ts";
 
 export interface PinnedDisk {
   /** "wwn:…", "serial:…" or "path:…": no other disk of the machine has it. */
@@ -55,7 +55,7 @@ export function planDisks(policy: DiskPolicy, disks: readonly Disk[]): DiskPlan 
 
 /** For a disk that has a system already, whatever the hints say now. */
 export function planAround(policy: DiskPolicy, root: PinnedDisk, disks: readonly Disk[]): DiskPlan | DiskFault {
-  const untouched = untouchedOf(policy, disks);
+  const untouched = findProtectedDisks(policy, disks);
   const barred = untouched.get(root.disk);
   if (barred !== undefined)
     return { fault: "no-disk", message: `its system is on ${root.disk.name}, and ${barred}`, hint: "check the disk policy" };
@@ -64,9 +64,9 @@ export function planAround(policy: DiskPolicy, root: PinnedDisk, disks: readonly
   const kept = keptOf(policy, disks);
   const others: DiskWipe[] = [];
   for (const disk of disks) {
-    const wipe = disk === root.disk || untouched.has(disk) || kept.has(deviceOf(disk)) ? "keep" : wipeOf(policy, disk);
+    const wipe = disk === root.disk || untouched.has(disk) || kept.has(deviceOf(disk)) ? "keep" : chooseWipe(policy, disk);
     if (wipe === "keep") continue;
-    const pinned = guardFault(guardsOf(policy, disk), disk, disks) ?? pin(disk, disks);
+    const pinned = guardFault(applicableGuards(policy, disk), disk, disks) ?? pin(disk, disks);
     if ("fault" in pinned) return pinned;
     others.push({ ...pinned, wipe, holdsData: holdsData(disk) });
   }
@@ -76,19 +76,19 @@ export function planAround(policy: DiskPolicy, root: PinnedDisk, disks: readonly
 
 /** Whether a disk other than the root is protected or kept, or may be. For the installer, whose plan an older leader may have made. */
 export const isSpared = (policy: DiskPolicy, disk: Disk, disks: readonly Disk[]): boolean =>
-  untouchedOf(policy, disks).has(disk) ||
+  findProtectedDisks(policy, disks).has(disk) ||
   keptOf(policy, disks).has(deviceOf(disk)) ||
-  guardFault(guardsOf(policy, disk), disk, disks) !== undefined;
+  guardFault(applicableGuards(policy, disk), disk, disks) !== undefined;
 
 /** For each disk, all that speaks against it as the root disk. */
 export function explainDisks(
   policy: DiskPolicy,
   disks: readonly Disk[],
 ): readonly { readonly disk: Disk; readonly against: readonly string[] }[] {
-  const untouched = untouchedOf(policy, disks);
+  const untouched = findProtectedDisks(policy, disks);
   return disks.map((disk) => {
     const barred = untouched.get(disk) ?? (disk.removable && !namesOneDisk(policy.root) ? "it is removable" : []);
-    const unmet = checksOf(diskTraits, policy.root, disk).filter(({ met }) => !met);
+    const unmet = evaluateSelector(diskTraits, policy.root, disk).filter(({ met }) => !met);
     return { disk, against: [barred, unmet.map(checkText)].flat() };
   });
 }
@@ -104,7 +104,7 @@ const keptOf = (policy: DiskPolicy, disks: readonly Disk[]): ReadonlySet<string 
   new Set(disks.filter((disk) => entryFor(policy, disk)?.wipe === "keep").map(deviceOf));
 
 /** Those that would spare the disk if they meant it: an entry counts only before the first that matches. */
-function guardsOf(policy: DiskPolicy, disk: Disk): readonly DiskHints[] {
+function applicableGuards(policy: DiskPolicy, disk: Disk): readonly DiskHints[] {
   const [entries, first] = [policy.wipe.disks, entryFor(policy, disk)];
   const earlier = first === undefined ? entries : entries.slice(0, entries.indexOf(first));
   return [...policy.protect, ...earlier.filter(({ wipe }) => wipe === "keep").map(({ match }) => match)];
@@ -121,7 +121,7 @@ function guardFault(all: readonly DiskHints[], disk: Disk, disks: readonly Disk[
 }
 
 /** The disks that are never chosen or wiped, and why. */
-function untouchedOf({ protect }: DiskPolicy, disks: readonly Disk[]): ReadonlyMap<Disk, string> {
+function findProtectedDisks({ protect }: DiskPolicy, disks: readonly Disk[]): ReadonlyMap<Disk, string> {
   const protectedKeys = new Set(disks.filter((disk) => protect.some((hints) => guards(hints, disk))).map(deviceOf));
   const untouched = new Map<Disk, string>();
   for (const disk of disks) {
@@ -142,7 +142,7 @@ const namesOneDisk = ({ serial, wwn, wwnWithExtension, byPath }: DiskPolicy["roo
 const entryFor = (policy: DiskPolicy, disk: Disk) =>
   policy.wipe.disks.find(({ match, wipe }) => (wipe === "keep" ? guards(match, disk) : selects(diskTraits, match, disk)));
 
-function wipeOf(policy: DiskPolicy, disk: Disk): Wipe {
+function chooseWipe(policy: DiskPolicy, disk: Disk): Wipe {
   const entry = entryFor(policy, disk);
   if (isFixedDisk(disk)) return entry?.wipe ?? policy.wipe.others;
   return entry !== undefined && namesOneDisk(entry.match) ? entry.wipe : "keep";

@@ -7,18 +7,18 @@ import { diskPolicy, installProfile, network, nodeClass } from "./objects.ts";
 import { hostDeployment, servicePolicy } from "./runtime.ts";
 
 /** `by` is "role:name". */
-const eventsOf = <A, const N extends string>(name: N, { schema }: Value<A>) => ({
+const defineObjectEvents = <A, const N extends string>(name: N, { schema }: Value<A>) => ({
   declared: defineEvent({ type: `${name}Declared`, v: 1, level: 5, fields: { spec: schema, by: text(200) } }),
   removed: defineEvent({ type: `${name}Removed`, v: 1, level: 5, fields: {} }),
 });
 
 export const declarationEvents = {
-  networks: eventsOf("Network", network),
-  diskPolicies: eventsOf("DiskPolicy", diskPolicy),
-  profiles: eventsOf("InstallProfile", installProfile),
-  classes: eventsOf("NodeClass", nodeClass),
-  rules: eventsOf("EnrollmentRule", enrollmentRule),
-  nodes: eventsOf("FixedNode", fixedNode),
-  hostDeployments: eventsOf("HostDeployment", hostDeployment),
-  servicePolicies: eventsOf("ServicePolicy", servicePolicy),
+  networks: defineObjectEvents("Network", network),
+  diskPolicies: defineObjectEvents("DiskPolicy", diskPolicy),
+  profiles: defineObjectEvents("InstallProfile", installProfile),
+  classes: defineObjectEvents("NodeClass", nodeClass),
+  rules: defineObjectEvents("EnrollmentRule", enrollmentRule),
+  nodes: defineObjectEvents("FixedNode", fixedNode),
+  hostDeployments: defineObjectEvents("HostDeployment", hostDeployment),
+  servicePolicies: defineObjectEvents("ServicePolicy", servicePolicy),
 };

@@ -1,6 +1,6 @@
 /** Which fixed node or enrollment rule a machine falls under, and why. */
 import { meets } from "../hardware/expression.ts";
-import { identityKeys, identityOf } from "../hardware/identity.ts";
+import { identityKeys, normaliseIdentity } from "../hardware/identity.ts";
 import { isFixedDisk, memoryGiB } from "../hardware/facts.ts";
 import type { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
 import { nodeName } from "../../kernel/grammar.ts";
@@ -17,7 +17,7 @@ import {
   type EnrollmentRuleRow,
   type FixedNodeRow,
 } from "./state.ts";
-import { checked, checksOf, diskTraits, machineTraits, nicTraits, selects, type Check } from "./traits.ts";
+import { checked, evaluateSelector, diskTraits, machineTraits, nicTraits, selects, type Check } from "./traits.ts";
 
 export interface Matched {
   readonly outcome: "matched";
@@ -53,7 +53,7 @@ export interface RuleVerdict {
 }
 
 export function matchRules(world: World, inventory: MachineInventory): Matched | Unmatched {
-  const { source, winners } = winnersOf(world, inventory);
+  const { source, winners } = findWinners(world, inventory);
   const [winner, ...tied] = winners;
   if (winner === undefined)
     return {
@@ -61,7 +61,7 @@ export function matchRules(world: World, inventory: MachineInventory): Matched |
       message: "no enrollment rule matches it",
       hint: "add a rule to a fleet file, then: aether apply FILE",
     };
-  if (tied.length === 0) return assignmentOf(world, source, winner);
+  if (tied.length === 0) return buildAssignment(world, source, winner);
   const names = `${winners
     .slice(0, 5)
     .map(({ id }) => id)
@@ -77,19 +77,24 @@ export function matchRules(world: World, inventory: MachineInventory): Matched |
 
 /** The fixed nodes that share a part of its identity, then every rule, the highest first. */
 export function explainRules(world: World, inventory: MachineInventory): readonly RuleVerdict[] {
-  const won = winnersOf(world, inventory);
-  const verdictOf = (source: Matched["source"], name: string, priority: number | null, checks: readonly Check[]): RuleVerdict => {
+  const won = findWinners(world, inventory);
+  const buildVerdict = (
+    source: Matched["source"],
+    name: string,
+    priority: number | null,
+    checks: readonly Check[],
+  ): RuleVerdict => {
     const wins = source === won.source && won.winners.some(({ id }) => id === name);
     const lost = checks.every(({ met }) => met) ? "outranked" : "no-match";
     return { source, name, priority, verdict: wins ? (won.winners.length > 1 ? "tied" : "chosen") : lost, checks };
   };
   return [
     ...fixedNodesNear(world, inventory).map(({ id, row }) =>
-      verdictOf("fixed-node", id, null, identityChecks(row, inventory.identity)),
+      buildVerdict("fixed-node", id, null, identityChecks(row, inventory.identity)),
     ),
     ...rulesInOrder(world).map(({ id, row }) =>
-      verdictOf("rule", id, row.priority, [
-        ...checksOf(machineTraits, row.match, inventory),
+      buildVerdict("rule", id, row.priority, [
+        ...evaluateSelector(machineTraits, row.match, inventory),
         ...countChecks(row.match, inventory),
       ]),
     ),
@@ -117,7 +122,7 @@ export function nodeNameFor(
   isTaken: (name: string) => boolean,
   inUse = 0,
 ): { readonly name: string } | { readonly fault: string } {
-  const { uuid, serial, macs } = identityOf(identity);
+  const { uuid, serial, macs } = normaliseIdentity(identity);
   const parts = {
     uuid: uuid?.slice(-8),
     mac: macs[0]?.replaceAll(":", "").slice(-6),
@@ -144,7 +149,7 @@ export function nodeNameFor(
 
 type Winner = Stored<EnrollmentRuleRow | FixedNodeRow>;
 
-function winnersOf(
+function findWinners(
   world: World,
   inventory: MachineInventory,
 ): { readonly source: Matched["source"]; readonly winners: readonly Winner[] } {
@@ -223,7 +228,7 @@ function counted(
   return [check("with", count, true), ...(others === undefined ? [] : [check("without", others, false)])];
 }
 
-function assignmentOf(world: World, source: Matched["source"], { id, index, row }: Winner): Matched {
+function buildAssignment(world: World, source: Matched["source"], { id, index, row }: Winner): Matched {
   const failureDomain = row.failureDomain ?? null;
   return {
     outcome: "matched",

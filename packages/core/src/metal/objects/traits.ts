@@ -1,7 +1,7 @@
 /** Selectors: tables of conditions on a disk, a network card or a whole machine. Each trait says which fact it reads. */
 import * as Schema from "effect/Schema";
 import { expressionCharsMax, meets, parseExpression, type Expression, type FactType } from "../hardware/expression.ts";
-import { identityOf, realMac } from "../hardware/identity.ts";
+import { normaliseIdentity, realMac } from "../hardware/identity.ts";
 import { memoryGiB } from "../hardware/facts.ts";
 import type { Disk, MachineInventory, Nic } from "../hardware/inventory.ts";
 import { fileKeyOf, optional, table, truth, type Key, type StoredOf, type Value } from "./keys.ts";
@@ -44,11 +44,11 @@ const text = trait(condition("text"), "text");
 const number = trait(condition("number"), "number");
 
 /** Ironic's words for true and false. */
-const truthOf = (written: unknown): unknown => {
+const parseBoolean = (written: unknown): unknown => {
   const said = typeof written === "string" || typeof written === "number" ? String(written).trim() : "";
   return /^(?:1|t|true|on|y|yes)$/i.test(said) || (/^(?:0|f|false|off|n|no)$/i.test(said) ? false : written);
 };
-const flag = trait({ ...truth, json: { type: ["boolean", "string", "integer"] }, read: truthOf }, "text");
+const flag = trait({ ...truth, json: { type: ["boolean", "string", "integer"] }, read: parseBoolean }, "text");
 
 const macCondition = condition("text");
 const anyMac = /\b[0-9a-f]{2}(?:-[0-9a-f]{2}){5}\b|\b[0-9a-f]{4}(?:\.[0-9a-f]{4}){2}\b/gi;
@@ -108,12 +108,12 @@ export const nicTraits = {
 type Machine = MachineInventory;
 export const machineTraits = {
   uuid: text(
-    (machine: Machine) => identityOf(machine.identity).uuid,
+    (machine: Machine) => normaliseIdentity(machine.identity).uuid,
     '"<glob> 4c4c4544-*"',
     "The system's UUID. A placeholder counts as empty.",
   ),
   serial: text(
-    (machine: Machine) => identityOf(machine.identity).serial,
+    (machine: Machine) => normaliseIdentity(machine.identity).serial,
     '["A100", "A101"]',
     "Its serial number. A placeholder counts as empty.",
   ),
@@ -165,15 +165,15 @@ export interface Check {
 export const checkText = ({ trait: name, wanted, found }: Check): string => `${name} is ${found}, wanted ${wanted}`;
 
 /** Keys of the selector that are no traits are passed over. */
-export const checksOf = <T>(traits: Traits<T>, selector: object, thing: T): readonly Check[] =>
-  testsOf(traits, selector).map(({ name, wanted, factsOf, expression }) => {
+export const evaluateSelector = <T>(traits: Traits<T>, selector: object, thing: T): readonly Check[] =>
+  compileSelector(traits, selector).map(({ name, wanted, factsOf, expression }) => {
     const facts = factsOf(thing).filter((fact) => fact !== "");
     const found = facts.length === 0 ? "unknown" : `${facts.slice(0, 4).join(", ")}${facts.length > 4 ? ", …" : ""}`;
     return { trait: fileKeyOf(name), wanted, found, met: meets(expression, facts) };
   });
 
 export const selects = <T>(traits: Traits<T>, selector: object, thing: T): boolean =>
-  testsOf(traits, selector).every(({ factsOf, expression }) => meets(expression, factsOf(thing)));
+  compileSelector(traits, selector).every(({ factsOf, expression }) => meets(expression, factsOf(thing)));
 
 interface Test {
   readonly name: string;
@@ -185,7 +185,7 @@ interface Test {
 /** Rows never change in place, so a selector is parsed once. */
 const parsed = new WeakMap<object, readonly Test[]>();
 
-function testsOf<T>(traits: Traits<T>, selector: object): readonly Test[] {
+function compileSelector<T>(traits: Traits<T>, selector: object): readonly Test[] {
   const tests =
     parsed.get(selector) ??
     Object.entries(selector).flatMap(([name, value]): Test[] => {

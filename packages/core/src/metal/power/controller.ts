@@ -2,9 +2,9 @@
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import { machines } from "../machine/state.ts";
 import { RequestBoot } from "../../fencing/power/commands.ts";
-import { refusalOf } from "../../fencing/power/decide.ts";
+import { validateOrder } from "../../fencing/power/decide.ts";
 import { powers } from "../../fencing/power/state.ts";
-import { targetOf } from "./target.ts";
+import { findPowerTarget } from "./target.ts";
 
 export const virtualMediaController: Controller = {
   name: "virtual-media",
@@ -14,13 +14,13 @@ export const virtualMediaController: Controller = {
     const ids = wakeup.sweep ? world.by(machines, "phase", "active").map(({ id }) => id) : changedIds(wakeup, machines.name);
     return ids.flatMap((id) => {
       const machine = world.get(machines, id);
-      const target = machine?.row.phase === "active" ? targetOf(world, machine) : null;
+      const target = machine?.row.phase === "active" ? findPowerTarget(world, machine) : null;
       if (machine === undefined || target === null) return [];
       const [newest] = [id, target]
         .flatMap((name) => world.get(powers, name)?.row ?? [])
         .toSorted((a, b) => b.requested.index - a.requested.index);
       const isInserted = newest?.state === "done" && newest.boot?.from === "image" && newest.since < machine.row.since;
-      return isInserted && refusalOf(world, target, "on") === null ? RequestBoot.of(target, { boot: { from: "eject" } }) : [];
+      return isInserted && validateOrder(world, target, "on") === null ? RequestBoot.of(target, { boot: { from: "eject" } }) : [];
     });
   },
 };

@@ -4,8 +4,8 @@ import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { findMachine } from "../machine/state.ts";
 import { noMachine } from "../machine/verbs.ts";
-import { switchesOf } from "../../fencing/power/state.ts";
-import { targetOf } from "./target.ts";
+import { powerFenceLevels } from "../../fencing/power/state.ts";
+import { findPowerTarget } from "./target.ts";
 
 const MachineSwitch = named("MachineSwitch", Schema.Struct({ target: Schema.String, switches: Count }));
 export type MachineSwitch = typeof MachineSwitch.Type;
@@ -22,10 +22,10 @@ export const machinePowerRoutes = routeGroup("machinePower", "The power of machi
     read: (world, { params: { name } }) => {
       const machine = findMachine(world, name);
       if (machine === undefined) return noMachine(name);
-      const target = targetOf(world, machine);
+      const target = findPowerTarget(world, machine);
       return target === null
         ? reject("conflict", `another box is node ${machine.id} now`, `see: aether node show ${machine.id}`)
-        : { target, switches: switchesOf(world, target).length };
+        : { target, switches: powerFenceLevels(world, target).length };
     },
   }),
 });

@@ -5,7 +5,7 @@ import type { Stored, World } from "../../kernel/world.ts";
 import type { MachineRow } from "../machine/state.ts";
 
 /** Its node's while it has one, so that the node's guards hold; else its own. Null: another box has its name. */
-export function targetOf(world: World, { id, row }: Stored<MachineRow>): string | null {
+export function findPowerTarget(world: World, { id, row }: Stored<MachineRow>): string | null {
   const node = row.assignment?.node;
   const agent = node === undefined ? undefined : world.get(agents, node)?.row;
   if (node !== undefined && row.agentKey !== null && agent?.key === row.agentKey) return node;

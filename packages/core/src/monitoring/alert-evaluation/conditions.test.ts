@@ -1,7 +1,7 @@
 /** Conditions that need more than a row of the table in cli/src/monitoring/alerts/conditions.test.ts, and what must wake nobody. */
 import { describe, expect, it } from "vitest";
 import { showFiring } from "../alert/show.ts";
-import { conditionsOf } from "../alert-rule/rules.ts";
+import { collectConditions } from "../alert-rule/rules.ts";
 import { deploymentConditions } from "../../delivery/deployment/conditions.ts";
 import type { DeploymentRow } from "../../delivery/deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -13,7 +13,7 @@ import { samples as rebootSamples } from "../../maintenance/reboot/testing/sampl
 import { registry } from "../../registry.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { samples as workloadSamples } from "../../workloads/workload/testing/samples.ts";
-import { Judge } from "./judge.ts";
+import { AlertEvaluator } from "./evaluator.ts";
 import { AlertBench, minutes } from "./testing/alert-bench.ts";
 
 const samples = [machineSamples, placementSamples, rebootSamples, workloadSamples].flat();
@@ -86,7 +86,7 @@ it("a condition that throws raises its own alert, and stops no other", () => {
     forMs: 0,
     check: () => JSON.parse("") as null,
   } as const;
-  bench.judge = new Judge(bench.world, new Map(conditionsOf(registry.nouns)).set("broken", broken));
+  bench.judge = new AlertEvaluator(bench.world, new Map(collectConditions(registry.nouns)).set("broken", broken));
   bench.join(["a1"]);
   bench.lose("a1");
   bench.pass();

@@ -3,9 +3,10 @@ import type { Statement } from "../alert/events.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
 
 /** Well, warning, critical. */
-export type Level = 0 | 1 | 2;
+export type Rank = 0 | 1 | 2;
 
-export const levelOf = (severity: Severity | undefined): Level => (severity === undefined ? 0 : severity === "warning" ? 1 : 2);
+export const rankSeverity = (severity: Severity | undefined): Rank =>
+  severity === undefined ? 0 : severity === "warning" ? 1 : 2;
 
 /** What was seen of a subject that is not well. */
 export interface Breach {
@@ -34,7 +35,7 @@ export class Streaks {
   }
 
   /** The level that follows `current` by the evidence up to `upTo`, and when that would be another one. */
-  next(current: Level, upTo: number, forMs: number, clearMs: number): { readonly level: Level; readonly dueAt: number } {
+  next(current: Rank, upTo: number, forMs: number, clearMs: number): { readonly level: Rank; readonly dueAt: number } {
     const moves = ([2, 0, 1] as const).flatMap((level) => {
       if (level > current) return { level, at: (this.#atLeast[level - 1] ?? Infinity) + forMs };
       // One that is well is on its way to be resolved, and does not stop at warning.

@@ -3,11 +3,11 @@ import { defineNoun, type Noun } from "../../kernel/noun.ts";
 import { alertRuleRules } from "./decide.ts";
 import { alertRuleEvents, AlertRuleRemoved, AlertRuleSet, RuleSettings } from "./events.ts";
 import { alertRuleRoutes } from "./routes.ts";
-import { alertRuleTable, conditionsOf } from "./rules.ts";
+import { alertRuleTable, collectConditions } from "./rules.ts";
 
 /** `nouns`: those whose conditions are its built-in rules. */
 export function alertRuleNoun(nouns: readonly Noun[]): Noun {
-  const conditions = conditionsOf(nouns);
+  const conditions = collectConditions(nouns);
   return defineNoun({
     ...alertRuleTable,
     events: alertRuleEvents,

@@ -23,7 +23,7 @@ export const alertRuleRules = (conditions: Conditions) => [
         `a cluster has at most ${ownRulesMax} rules of its own`,
         "remove one first; see: aether alert rule list",
       );
-    return refusalOf(conditions, id, settings) ?? { events: [AlertRuleSet.of(id, { settings })] };
+    return validateRuleChange(conditions, id, settings) ?? { events: [AlertRuleSet.of(id, { settings })] };
   }),
   RemoveAlertRule.decidedBy((world, { id }) => {
     if (world.get(alertRuleTable, id) !== undefined) return { events: [AlertRuleRemoved.of(id, {})] };
@@ -36,7 +36,7 @@ export const alertRuleRules = (conditions: Conditions) => [
   }),
 ];
 
-function refusalOf(conditions: Conditions, name: string, settings: RuleSettings): Rejection | null {
+function validateRuleChange(conditions: Conditions, name: string, settings: RuleSettings): Rejection | null {
   const builtIn = builtInOf(conditions, name);
   if (builtIn === undefined && settings.kind === undefined)
     return reject("not_found", `there is no alert rule ${name}, and a new one must say what it watches`, help);
@@ -51,11 +51,11 @@ function refusalOf(conditions: Conditions, name: string, settings: RuleSettings)
       `the levels of rule ${name} are thresholds`,
       `for example: aether alert threshold set ${name}_warning 0.8`,
     );
-  const fault = faultOf(conditions, ruleFrom(conditions, name, settings), settings);
+  const fault = findRuleFault(conditions, ruleFrom(conditions, name, settings), settings);
   return fault === null ? null : reject("invalid", `rule ${name}: ${fault}`, help);
 }
 
-function faultOf(conditions: Conditions, rule: Rule, settings: RuleSettings): string | null {
+function findRuleFault(conditions: Conditions, rule: Rule, settings: RuleSettings): string | null {
   const { name, kind, warning = null, critical = null } = rule;
   const foreign = Object.keys(settings).find((key) => !common.has(key) && !settingsOfKind[kind].includes(key));
   if (foreign !== undefined) return `the kind ${kind} has no ${foreign.replace(/Ms$/, "")}`;

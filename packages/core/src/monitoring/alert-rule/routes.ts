@@ -5,7 +5,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { RemoveAlertRule, SetAlertRule } from "./commands.ts";
 import { RuleSettings } from "./events.ts";
-import { alertRuleTable, builtInOf, rulesOf, usesThresholds, type Conditions, type Rule } from "./rules.ts";
+import { alertRuleTable, builtInOf, listRules, usesThresholds, type Conditions, type Rule } from "./rules.ts";
 import { aboutText } from "./wording.ts";
 
 const RuleShown = named(
@@ -40,7 +40,7 @@ export const alertRuleRoutes = (conditions: Conditions) =>
       summary: "All rules, the built-in ones too",
       query: consistency,
       success: RuleList,
-      read: (world, { index }) => ({ index, rules: rulesOf(world, conditions).map((rule) => shown(world, conditions, rule)) }),
+      read: (world, { index }) => ({ index, rules: listRules(world, conditions).map((rule) => shown(world, conditions, rule)) }),
     }),
     set: route({
       ...write,

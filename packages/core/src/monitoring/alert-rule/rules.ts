@@ -19,7 +19,7 @@ export interface Rule extends RuleSettings {
 /** By name. */
 export type Conditions = ReadonlyMap<string, (Condition | ReportedCondition) & { readonly noun: string }>;
 
-export function conditionsOf(nouns: readonly Noun[]): Conditions {
+export function collectConditions(nouns: readonly Noun[]): Conditions {
   const all = [
     ...nouns.flatMap(({ name: noun, conditions = [] }) => conditions.map((condition) => ({ ...condition, noun }))),
     ...reportedConditions.map((condition) => ({ ...condition, noun: "node" })),
@@ -52,7 +52,7 @@ export function ruleFrom(conditions: Conditions, name: string, settings: RuleSet
 }
 
 /** Ascending by name, with those that are off. */
-export function rulesOf(world: World, conditions: Conditions): readonly Rule[] {
+export function listRules(world: World, conditions: Conditions): readonly Rule[] {
   const names = new Set([...conditions.keys(), ...measured.keys(), ...Array.from(world.all(alertRuleTable), ({ id }) => id)]);
   return [...names].toSorted().map((name) => ruleFrom(conditions, name, world.get(alertRuleTable, name)?.row));
 }

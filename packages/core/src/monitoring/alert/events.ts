@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { severities } from "../../kernel/condition.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
-import { alertsLevel } from "./names.ts";
+import { alertsFeatureLevel } from "./names.ts";
 
 export const [summaryCharsMax, subjectsMax] = [400, 20_000];
 
@@ -39,7 +39,7 @@ export type Statement = Schema.Struct<typeof statement>["Type"];
 export const Resolution = Schema.Literals(["well", "gone", "rule"]);
 export type Resolution = typeof Resolution.Type;
 
-const first = { v: 1, level: alertsLevel } as const;
+const first = { v: 1, level: alertsFeatureLevel } as const;
 
 /** `noun`: of its subject. `subjects`: those of an overflow. */
 export const AlertRaised = defineEvent({

@@ -1,7 +1,7 @@
 /** Ids of alerts, and patterns over them. No imports: the command loads this alone. */
 
 /** The feature level of alerts, their rules and their receivers. */
-export const alertsLevel = 5;
+export const alertsFeatureLevel = 5;
 
 /** A rule has an alert of its own for so many subjects. The others share one, the overflow. */
 export const separateMax = 100;

@@ -17,14 +17,14 @@ export interface Episode {
 }
 
 /** An entry that made an alert worth a message, and the severity that it had then. */
-export interface News {
+export interface NotifiableChange {
   readonly index: number;
   readonly at: number;
   readonly severity: Severity;
 }
 
 /** Subjects that have joined or left an overflow. */
-export interface Move extends News {
+export interface Move extends NotifiableChange {
   readonly added: readonly string[];
   readonly removed: readonly string[];
 }
@@ -33,7 +33,7 @@ export interface AlertRow extends Statement, Episode {
   readonly noun: string;
   readonly silenced: boolean;
   /** The last of these: it was raised, became critical, or its silence ended. */
-  readonly news: News;
+  readonly news: NotifiableChange;
   /** Since it was raised, the newest last. A subject stands only in its last one. */
   readonly moves: readonly Move[];
   /** Of an overflow, sorted. */

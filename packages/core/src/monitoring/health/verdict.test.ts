@@ -3,10 +3,10 @@ import { AlertBench, minutes } from "../alert-evaluation/testing/alert-bench.ts"
 import { SilenceAlerts } from "../alert/commands.ts";
 import { downFinding } from "../../cluster/member/conditions.ts";
 import { NodeLost } from "../../cluster/member/events.ts";
-import { verdictOf } from "./verdict.ts";
+import { evaluateHealth } from "./verdict.ts";
 
 const verdict = ({ world }: AlertBench, leader: string | null = "n1", ...unheard: readonly string[]) =>
-  verdictOf(world, 1, { member: "n1", leader, unheard });
+  evaluateHealth(world, 1, { member: "n1", leader, unheard });
 
 it("names a member that is not heard before any alert does, and once when there is one", () => {
   const bench = new AlertBench();

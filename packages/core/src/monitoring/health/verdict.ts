@@ -17,34 +17,34 @@ import {
 } from "../../cluster/member/conditions.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
 import type { Reason, Verdict } from "./shapes.ts";
-import { counted, noQuorumReason, reasonOf, withJudgement } from "./wording.ts";
+import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
 
 /** What a member knows besides its rows. */
-export interface MemberSight {
+export interface MemberObservation {
   readonly member: string;
   readonly leader: string | null;
   /** The other members that it has not heard for some seconds. */
   readonly unheard: readonly string[];
 }
 
-/** Without `sight` it goes by the rows alone, as for a moment of the past. */
-export function verdictOf(world: World, index: number, sight?: MemberSight): Verdict {
+/** Without `observation` it goes by the rows alone, as for a moment of the past. */
+export function evaluateHealth(world: World, index: number, observation?: MemberObservation): Verdict {
   const cluster = theCluster(world)?.row;
   const name = cluster?.name ?? "";
-  const leader = sight === undefined ? (cluster?.leader?.node ?? null) : sight.leader;
+  const leader = observation === undefined ? (cluster?.leader?.node ?? null) : observation.leader;
   // Without a leader nobody records who comes back.
   const down = joinedMembers(world)
     .filter(
       (row) =>
         isExpected(row) &&
-        row.name !== sight?.member &&
-        (sight?.unheard.includes(row.name) === true || (leader !== null && isSilent(row))),
+        row.name !== observation?.member &&
+        (observation?.unheard.includes(row.name) === true || (leader !== null && isSilent(row))),
     )
     .map((row) => row.name);
   const voters = votersOf(world).map((row) => row.name);
   const silent = voters.filter((voter) => down.includes(voter));
   const [needed, answering] = [Math.floor(voters.length / 2) + 1, voters.length - silent.length];
-  const quorum = { voters: voters.length, needed, answering, holds: leader !== null || sight === undefined };
+  const quorum = { voters: voters.length, needed, answering, holds: leader !== null || observation === undefined };
   // A quorum follows the leader, whoever this member fails to hear.
   const margin = quorum.holds && answering >= needed ? marginFinding(voters.length, silent) : null;
   const firing = showFiring(world);
@@ -55,7 +55,7 @@ export function verdictOf(world: World, index: number, sight?: MemberSight): Ver
       seen(world, memberDown, { noun: "node", id }, downFinding(id, cluster?.provider ?? "local", quorum.holds)),
     ),
     ...(margin === null ? [] : seen(world, quorumMargin, { noun: "cluster", id: name }, margin)),
-    ...[...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(reasonsOf),
+    ...[...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(summariseAlerts),
   ];
   const count = (pick: (alert: AlertShown) => boolean) => firing.filter(pick).reduce((sum, alert) => sum + alert.count, 0);
   const alerts = {
@@ -63,7 +63,7 @@ export function verdictOf(world: World, index: number, sight?: MemberSight): Ver
     warning: count(({ silenced, severity }) => !silenced && severity === "warning"),
     silenced: count(({ silenced }) => silenced),
   };
-  return withJudgement({ index, cluster: name, member: sight?.member ?? null, leader, quorum, reasons, alerts });
+  return withStatus({ index, cluster: name, member: observation?.member ?? null, leader, quorum, reasons, alerts });
 }
 
 function seen(
@@ -75,14 +75,14 @@ function seen(
   const id = `${rule.name}:${thing.id}`;
   if (isCovered(silencePatterns(world), id)) return [];
   const row = firingRow(world, id);
-  const reason = reasonOf(rule.name, row?.severity ?? rule.severity, finding, thing);
+  const reason = buildReason(rule.name, row?.severity ?? rule.severity, finding, thing);
   return [row === undefined ? reason : { ...reason, alert: id, since: row.since, acknowledged: row.acknowledged !== null }];
 }
 
 const separateReasonsMax = 3;
 
 /** Of one rule. What waits for a person keeps its button, and comes first. */
-function reasonsOf(group: readonly AlertShown[]): readonly Reason[] {
+function summariseAlerts(group: readonly AlertShown[]): readonly Reason[] {
   const sorted = group.toSorted(
     (a, b) => Number(a.thing === null) - Number(b.thing === null) || Number(b.needsPerson) - Number(a.needsPerson),
   );

@@ -4,7 +4,7 @@ import type { Reason, Verdict } from "./shapes.ts";
 
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`;
 
-export const reasonOf = (rule: string, severity: Severity, finding: Finding, thing: Reason["thing"] = null): Reason => ({
+export const buildReason = (rule: string, severity: Severity, finding: Finding, thing: Reason["thing"] = null): Reason => ({
   rule,
   severity,
   summary: finding.summary,
@@ -20,11 +20,11 @@ export const reasonOf = (rule: string, severity: Severity, finding: Finding, thi
 
 export function noQuorumReason({ voters, needed, answering }: Verdict["quorum"]): Reason {
   if (answering >= needed)
-    return reasonOf("no-quorum", "critical", {
+    return buildReason("no-quorum", "critical", {
       summary: "no member leads; an election takes some seconds",
       next: { when: "if it stays so", command: "aether node logs" },
     });
-  return reasonOf("no-quorum", "critical", {
+  return buildReason("no-quorum", "critical", {
     summary: `no quorum: ${answering} of ${counted(voters, "voter")} answer, ${needed} needed; nothing is changed, judged or sent`,
     next: {
       when: "if the members' disks are lost, see `aether cluster recover`; otherwise",
@@ -38,7 +38,7 @@ const rank = ({ rule, severity, needsPerson }: Reason): number =>
   ["no-quorum", "member-down"].includes(rule) ? 0 : (severity === "critical" ? 1 : 3) + (needsPerson ? 0 : 1);
 
 /** Sorts the reasons, and adds the status and the headline that follow from them. */
-export function withJudgement(facts: Omit<Verdict, "status" | "headline">): Verdict {
+export function withStatus(facts: Omit<Verdict, "status" | "headline">): Verdict {
   const { quorum, leader, alerts } = facts;
   const reasons = facts.reasons.toSorted((a, b) => rank(a) - rank(b));
   const [first] = reasons;

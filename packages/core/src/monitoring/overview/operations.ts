@@ -1,12 +1,12 @@
 /** What is under way, as one line for each thing. */
-import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { isFinal, type WaitReason } from "../../delivery/deployment/transitions.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import { pendingStates } from "../../fencing/fence/transitions.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import { waitsOf } from "../../metal/machine/show.ts";
+import { describeWait } from "../../metal/machine/show.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { members } from "../../cluster/member/state.ts";
 import { nodeReboots, reboots } from "../../maintenance/reboot/state.ts";
@@ -80,14 +80,14 @@ export const operationSources: ReadonlyMap<string, Source> = new Map([
     row.duty === "draining" ? { state: row.duty, text: draining(id, row.reason) } : null,
   ),
   source("drain", agents, ({ id, row }, world) =>
-    row.duty === "draining" && standingOf(row) === "active" && world.get(members, id)?.row.duty !== "draining"
+    row.duty === "draining" && agentLifecycle(row) === "active" && world.get(members, id)?.row.duty !== "draining"
       ? { state: row.duty, text: draining(id, row.reason), since: row.since.at }
       : null,
   ),
   source("install", machines, ({ id, row }, world) => {
     if (row.phase === "retired" || (row.request === null && (row.phase === "active" || row.phase === "draining"))) return null;
     // No deadline has passed at the time of its last change.
-    const waits = waitsOf(world, id, row.since);
+    const waits = describeWait(world, id, row.since);
     const step = row.phase === "installing" && row.attempt !== null ? `, at step ${row.attempt.step}` : "";
     const isHeld = row.phase === "failed" || waits?.for.startsWith("an operator") === true;
     return {

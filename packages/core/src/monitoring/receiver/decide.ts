@@ -5,7 +5,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { groupsFor } from "./news.ts";
+import { groupsFor } from "./pending-notifications.ts";
 import { isSameAudience, receivers, type ReceiverRow } from "./state.ts";
 import type { ReceiverSpec } from "./target.ts";
 

@@ -23,7 +23,7 @@ export const cut = (text: string, max: number): string =>
 
 type Part = Pick<Group["firing" | "resolved"], "count" | "alerts">;
 
-export function statusOf({ groups }: Message): "firing" | "reminder" | "resolved" | "test" {
+export function messageStatus({ groups }: Message): "firing" | "reminder" | "resolved" | "test" {
   if (groups.length === 0) return "test";
   if (groups.some(({ firing }) => firing.count > 0)) return "firing";
   return groups.some(({ resolved }) => resolved.count > 0) ? "resolved" : "reminder";
@@ -33,12 +33,12 @@ const partOf = { firing: "firing", reminder: "unanswered", resolved: "resolved",
 
 /** The groups that the title speaks of. */
 const leading = (message: Message): readonly Group[] =>
-  message.groups.filter((group) => group[partOf[statusOf(message)]].count > 0);
+  message.groups.filter((group) => group[partOf[messageStatus(message)]].count > 0);
 
 export const severityOf = (message: Message) =>
   leading(message).some(({ severity }) => severity === "critical") ? "critical" : "warning";
 
-const firstOf = (parts: readonly Part[]): string => {
+const formatFirstAlert = (parts: readonly Part[]): string => {
   // An overflow's summary counts its own subjects.
   const isAllSaid = parts.length === 1 && subjectOf(parts[0]?.alerts[0]?.id ?? "") === overflowSubject;
   const more = isAllSaid ? 0 : parts.reduce((sum, { count }) => sum + count, 0) - 1;
@@ -46,20 +46,20 @@ const firstOf = (parts: readonly Part[]): string => {
 };
 
 /** One line. */
-export function titleOf(message: Message): string {
-  const status = statusOf(message);
+export function formatTitle(message: Message): string {
+  const status = messageStatus(message);
   if (status === "test") return `[${message.cluster.name}] TEST: alerts reach you`;
   const word = status === "firing" ? severityOf(message) : status;
-  return `[${message.cluster.name}] ${word.toUpperCase()}: ${firstOf(leading(message).map((group) => group[partOf[status]]))}`;
+  return `[${message.cluster.name}] ${word.toUpperCase()}: ${formatFirstAlert(leading(message).map((group) => group[partOf[status]]))}`;
 }
 
 export const groupTitle = ({ cluster }: Message, { firing, unanswered }: Group): string =>
-  `[${cluster.name}] ${firstOf([firing, unanswered].filter(({ count }) => count > 0))}`;
+  `[${cluster.name}] ${formatFirstAlert([firing, unanswered].filter(({ count }) => count > 0))}`;
 
 export function groupText({ at }: Message, { rule, severity, firing, unanswered, resolved }: Group): string {
   const head = (word: string, { count, subjects }: Pick<Group["firing"], "count" | "subjects">) =>
     count === 0 ? [] : `${word} ${rule}${count === 1 ? "" : `, ${count}: ${someOf(subjects, subjects.length, count)}`}`;
-  const linesOf = (word: string, part: Group["firing"]) => [
+  const formatLines = (word: string, part: Group["firing"]) => [
     head(word, part),
     ...part.alerts.map(({ summary, since, next }) => [
       `- ${summary}${part === firing ? "" : ` (for ${spanText(Math.max(0, at - since))})`}`,
@@ -68,8 +68,8 @@ export function groupText({ at }: Message, { rule, severity, firing, unanswered,
   ];
   const ack = firing.count + unanswered.count === 1 ? [...firing.alerts, ...unanswered.alerts][0]?.id : rule;
   return [
-    ...linesOf(severity.toUpperCase(), firing),
-    ...linesOf("STILL", unanswered),
+    ...formatLines(severity.toUpperCase(), firing),
+    ...formatLines("STILL", unanswered),
     firing.count + unanswered.count === 0
       ? []
       : `  to stop reminders: aether alert ack ${/^[\w.:@-]+$/.test(ack ?? "") ? ack : rule}`,
@@ -80,15 +80,15 @@ export function groupText({ at }: Message, { rule, severity, firing, unanswered,
     .join("\n");
 }
 
-export function textOf({ receiver, message }: Notification): string {
+export function formatBody({ receiver, message }: Notification): string {
   if (message.groups.length === 0) return `This is a test of the receiver ${receiver}. Nothing is wrong.`;
   return cut(message.groups.map((group) => groupText(message, group)).join("\n\n"), textCharsMax);
 }
 
-export function jsonOf(notification: Notification) {
+export function toJsonPayload(notification: Notification) {
   const { key, receiver, message } = notification;
-  const status = statusOf(message);
+  const status = messageStatus(message);
   const severity = status === "test" ? null : severityOf(message);
-  return { version: 1, key, receiver, status, severity, title: titleOf(message), text: textOf(notification), ...message };
+  return { version: 1, key, receiver, status, severity, title: formatTitle(message), text: formatBody(notification), ...message };
 }
-export type NotificationJson = ReturnType<typeof jsonOf>;
+export type NotificationJson = ReturnType<typeof toJsonPayload>;

@@ -49,7 +49,7 @@ export interface SampleFeed {
   onRound(listener: (round: SampleRound) => void): () => void;
 }
 
-export function measuresOf({ cpu, load, memory, pressure, disks, temperatures, wear }: Telemetry): Measures {
+export function extractMeasures({ cpu, load, memory, pressure, disks, temperatures, wear }: Telemetry): Measures {
   const stalled = ({ some }: Telemetry["pressure"]["cpu"]) => (some === "unknown" ? null : some.avg10);
   return {
     cpu: known(cpu.usedPercent),

@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { alertsLevel } from "../alert/names.ts";
+import { alertsFeatureLevel } from "../alert/names.ts";
 import { defineEvent } from "../../kernel/define.ts";
 import { matching } from "../../kernel/fields.ts";
 import { thresholds } from "../../cluster/setting/thresholds.ts";
@@ -16,4 +16,4 @@ export const Shares: Schema.Codec<Shares, unknown> = Schema.Struct(
 );
 
 /** All of the scope's. With none the row goes. */
-export const ThresholdsSet = defineEvent({ type: "ThresholdsSet", v: 1, level: alertsLevel, fields: { shares: Shares } });
+export const ThresholdsSet = defineEvent({ type: "ThresholdsSet", v: 1, level: alertsFeatureLevel, fields: { shares: Shares } });

@@ -7,9 +7,9 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { candidateOf, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
-import { instancesOf, type Workload } from "../../workloads/scheduler/instances.ts";
-import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
+import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { listInstances, type Workload } from "../../workloads/scheduler/instances.ts";
+import { sumAccount, quotaExcess } from "../../workloads/scheduler/ledger.ts";
 import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { visibleWorkload } from "../../workloads/scheduler/visibility.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
@@ -22,11 +22,11 @@ import { isOpen, parentOf, replacesData, usesRepository, volumeJobs, type Volume
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { award, dispatchOf, isTooOld } from "./dispatch.ts";
+import { award, planDispatch, isTooOld } from "./dispatch.ts";
 import * as events from "./events.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { cancellation, jobId, jobsOf, request, reviewVolume } from "./review.ts";
-import { declarationOf, needsData, policyOf, snapshotsOf } from "./target.ts";
+import { declarationOf, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 
 const openMax = 16;
 /** The rest is for those of the schedule. */
@@ -82,7 +82,7 @@ export const volumeJobRules = [
     const job = world.get(volumeJobs, id);
     if (job?.row.order?.node !== actor.name || job.row.order.index !== state.index) return nothing;
     const { row } = job;
-    if (candidateOf(world, actor.name)?.incarnation !== row.order?.incarnation) return nothing;
+    if (findCandidate(world, actor.name)?.incarnation !== row.order?.incarnation) return nothing;
     if ("outcome" in state) return { events: ending(world, job, state.outcome, bits) };
     if ("staged" in state)
       return row.state === "running" && replacesData(row.task) ? { events: [VolumeJobStaged.of(id, {})] } : nothing;
@@ -93,17 +93,19 @@ export const volumeJobRules = [
   commands.ReviewVolumeJobs.decidedBy((world, { id }, { at, bits }) => ({ events: reviewVolume(world, id, at, bits) })),
   commands.AssignVolumeJob.decidedBy((world, { id, bids }) => {
     const job = world.get(volumeJobs, id);
-    const isDue = job?.row.state === "queued" && isSettled(world) && "among" in dispatchOf(world, job);
+    const isDue = job?.row.state === "queued" && isSettled(world) && "among" in planDispatch(world, job);
     return isDue ? { events: award(world, job, bids) } : nothing;
   }),
 ];
 
 function taskRefusal(world: World, workload: Workload, id: string, task: JobTask): Rejection | null {
   const row = world.get(volumes, id)?.row;
-  const isDeclared = instancesOf(world, workload).some(({ slot, inSpec }) => inSpec && `${workload.id}.${slot}` === parentOf(id));
+  const isDeclared = listInstances(world, workload).some(
+    ({ slot, inSpec }) => inSpec && `${workload.id}.${slot}` === parentOf(id),
+  );
   if (row === undefined && (needsData(task) || !isDeclared || declarationOf(world, id) === undefined)) return noVolume(id);
   if (workload.row.wanted === "purged") return reject("conflict", `workload ${workload.id} is being purged`);
-  if (usesRepository(task) && policyOf(world, id, task).repository === undefined)
+  if (usesRepository(task) && resolveBackupPolicy(world, id, task).repository === undefined)
     return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
   if (replacesData(task) && !isSettled(world))
     return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
@@ -116,7 +118,7 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
   if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
   if (!row.used) return reject("conflict", `volume ${id} has no data yet`, `see: aether workload show ${workload.id}`);
   if (task.kind === "backup") return null;
-  const [snapshots, hint] = [snapshotsOf(world, id), `see: aether volume backup list ${id}`];
+  const [snapshots, hint] = [listSnapshots(world, id), `see: aether volume backup list ${id}`];
   const exists = snapshots.some(({ name }) => "name" in task && name === task.name);
   if (task.kind !== "snapshot") return exists ? null : reject("not_found", `${id} has no such snapshot`, hint);
   if (exists || jobsOf(world, id).some((job) => isOpen(job.row) && "name" in job.row.task && job.row.task.name === task.name))
@@ -129,7 +131,7 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
 /** It would not finish a swap that a crash has cut short: it would write to the old data, which the next agent then replaces. */
 function oldAgentRefusal(world: World, { row: { spec } }: Workload, id: string): Rejection | null {
   for (const { id: node } of world.all(agents)) {
-    const candidate = candidateOf(world, node);
+    const candidate = findCandidate(world, node);
     if (
       candidate !== undefined &&
       isTooOld(world, node) &&
@@ -163,13 +165,13 @@ function restoreRefusal(
       );
   }
   if (node !== undefined) {
-    const candidate = candidateOf(world, node);
+    const candidate = findCandidate(world, node);
     if (candidate === undefined) return reject("not_found", `there is no node ${node} with an agent`, "see: aether node list");
     const why = mismatch(candidate, spec.constraints);
     if (why !== null) return reject("conflict", `${node} cannot run ${name} (${why})`, "choose another node, or change the file");
   }
   if (row !== undefined || spec.tenant === undefined) return null;
-  const { reserved, instances } = accountOf(world, "tenant", spec.tenant);
+  const { reserved, instances } = sumAccount(world, "tenant", spec.tenant);
   const demand = { ...noReservation, diskBytes: declared.sizeBytes };
   const excess = quotaExcess(world, spec.tenant, { reserved: plus(reserved, demand), instances });
   return excess && reject("conflict", `with this volume, ${excess.detail}`, `see: aether tenant show ${spec.tenant}`);
@@ -187,7 +189,7 @@ function ending(world: World, { id, row }: VolumeJob, outcome: Outcome, bits: st
   if (row.state === "swapping" && world.get(volumes, volume)?.row.replica != null)
     news.push(VolumeReplicaDropped.of(volume, { unwanted: false }));
   if (snapshots !== undefined) {
-    const known = snapshotsOf(world, volume).filter(({ name }) => name !== snapshot?.name);
+    const known = listSnapshots(world, volume).filter(({ name }) => name !== snapshot?.name);
     const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];
     const present = all.filter(({ name }) => snapshots.includes(name)).slice(-snapshotsMax);
     news.push(

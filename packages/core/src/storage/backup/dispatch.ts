@@ -2,13 +2,13 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, type Reservation } from "../../workloads/bid/protocol.ts";
-import { scoreOf } from "../../workloads/bid/score.ts";
+import { computeScore } from "../../workloads/bid/score.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { rulesOf } from "../../workloads/pool/state.ts";
-import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
-import { accountOf } from "../../workloads/scheduler/ledger.ts";
+import { poolRules } from "../../workloads/pool/state.ts";
+import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
@@ -16,16 +16,16 @@ import { faultCharsMax } from "../job/limits.ts";
 import { parentOf, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf } from "../../workloads/spec/backup.ts";
-import { needsOf } from "../../workloads/spec/needs.ts";
+import { requiredCapabilities } from "../../workloads/spec/needs.ts";
 import { isOnNodeDisk, isShared, storageOf } from "../../workloads/spec/storage.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
-import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
+import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
 
-export function dispatchOf(world: World, job: VolumeJob): Dispatch {
+export function planDispatch(world: World, job: VolumeJob): Dispatch {
   const { volume, task } = job.row;
   const first = firstInLine(world, parentOf(volume));
   if (first !== undefined && first.id !== job.id) return { waits: `job ${first.id} comes first` };
@@ -40,7 +40,7 @@ export function dispatchOf(world: World, job: VolumeJob): Dispatch {
     return { among: sibling === undefined ? null : [sibling] };
   }
   if (isTooOld(world, home)) return { waits: `the agent of ${home} is older than 0.4.0; upgrade it` };
-  const other = task.kind === "backup" ? initialiserOf(world, volume) : undefined;
+  const other = task.kind === "backup" ? findInitialisingJob(world, volume) : undefined;
   return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
 }
 
@@ -63,26 +63,27 @@ const nodeOfSiblings = (world: World, volume: string): string | undefined =>
 
 function mayInit(world: World, volume: string): boolean {
   const { location, backups } = catalogOf(world, volume);
-  return backups.length === 0 || location !== policyOf(world, volume).repository?.location;
+  return backups.length === 0 || location !== resolveBackupPolicy(world, volume).repository?.location;
 }
 
 /** Two `restic init` at once can leave a repository with two master keys. */
-function initialiserOf(world: World, volume: string): VolumeJob | undefined {
-  const location = policyOf(world, volume).repository?.location;
+function findInitialisingJob(world: World, volume: string): VolumeJob | undefined {
+  const location = resolveBackupPolicy(world, volume).repository?.location;
   if (location === undefined || !mayInit(world, volume)) return undefined;
   return world.by(volumeJobs, "initialises", location).find(({ row }) => isResponding(world, row.node ?? ""));
 }
 
 export function orderOn(world: World, { id, row: { volume, task, dueAt } }: VolumeJob, node: string): DomainEvent {
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
-  const policy = policyOf(world, volume, task);
-  const scheduled = task.kind === "snapshot" && dueAt !== null ? snapshotsOf(world, volume).filter((each) => each.scheduled) : [];
+  const policy = resolveBackupPolicy(world, volume, task);
+  const scheduled =
+    task.kind === "snapshot" && dueAt !== null ? listSnapshots(world, volume).filter((each) => each.scheduled) : [];
   const { location, backups } = catalogOf(world, volume);
   const isOwn = task.kind === "restore" && task.from === volume && location === policy.repository?.location;
   const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
   const terms = {
     node,
-    incarnation: candidateOf(world, node)?.incarnation ?? 0,
+    incarnation: findCandidate(world, node)?.incarnation ?? 0,
     ...storageOf(known),
     sizeBytes: known.sizeBytes,
     machine: specOfVolume(world, volume)?.template.kind === "vm",
@@ -96,8 +97,11 @@ export function orderOn(world: World, { id, row: { volume, task, dueAt } }: Volu
 }
 
 /** What a bidder must have: restic, the repository, and for a restore all that the instance needs. */
-export function requestOf(world: World, { row: { volume, task } }: VolumeJob): { reservation: Reservation; needs: string[] } {
-  const [spec, { repository }] = [specOfVolume(world, volume), policyOf(world, volume, task)];
+export function buildBidRequest(
+  world: World,
+  { row: { volume, task } }: VolumeJob,
+): { reservation: Reservation; needs: string[] } {
+  const [spec, { repository }] = [specOfVolume(world, volume), resolveBackupPolicy(world, volume, task)];
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
   const backend = repository && backendOf(repository);
   return {
@@ -105,7 +109,7 @@ export function requestOf(world: World, { row: { volume, task } }: VolumeJob): {
     needs: [
       "program:restic",
       ...(backend === "sftp" ? ["program:ssh"] : backend === "folder" ? [`folder:${repository?.location}/keys`] : []),
-      ...(declared && spec ? needsOf(spec.template, spec.tenant) : []),
+      ...(declared && spec ? requiredCapabilities(spec.template, spec.tenant) : []),
       ...(declared ? isolationNeeds(world, workloadOfVolume(world, volume)) : []),
     ],
   };
@@ -123,14 +127,14 @@ export function award(world: World, job: VolumeJob, bids: Readonly<Record<string
 }
 
 function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): number | string {
-  const [candidate, constraints] = [candidateOf(world, node), specOfVolume(world, job.row.volume)?.constraints];
+  const [candidate, constraints] = [findCandidate(world, node), specOfVolume(world, job.row.volume)?.constraints];
   if (candidate === undefined || constraints === undefined || !isBidAnswer(bid)) return "it does not answer";
   const why = ineligibility(candidate, constraints);
   if (why !== null) return `it cannot run the workload (${why})`;
   if (isTooOld(world, node)) return "its agent is older than 0.4.0";
   const [lack] = Object.values(bid.lacks);
   if (lack !== undefined) return lack;
-  const supply = { offer: bid.offer, reserved: accountOf(world, "node", node).reserved, limits: candidate.profile.limits };
-  const score = scoreOf(requestOf(world, job).reservation, supply, rulesOf(world, constraints.pool));
+  const supply = { offer: bid.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };
+  const score = computeScore(buildBidRequest(world, job).reservation, supply, poolRules(world, constraints.pool));
   return typeof score === "number" ? score : `it has no room (${score.reason})`;
 }

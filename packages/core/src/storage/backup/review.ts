@@ -9,7 +9,7 @@ import { currentGeneration, generationId, generations, isSettled } from "../../c
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { candidateOf } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { isResponding, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import * as jobEvents from "../job/events.ts";
@@ -20,11 +20,11 @@ import { volumes } from "../volume/state.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
-import { dispatchOf, orderOn } from "./dispatch.ts";
+import { planDispatch, orderOn } from "./dispatch.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
-import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
+import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -43,7 +43,7 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
   if (!isSettled(world)) return [];
   const jobs = jobsOf(world, volume);
   const steps = [
-    ...jobs.map((job) => () => stepOf(world, job)),
+    ...jobs.map((job) => () => planJobStep(world, job)),
     () => tidy(world, volume, jobs),
     () => advanceSchedule(world, volume, "backup", now, bits),
     () => advanceSchedule(world, volume, "snapshot", now, bits),
@@ -59,14 +59,14 @@ export const failure = (id: string, fault: string): DomainEvent =>
   jobEvents.VolumeJobEnded.of(id, { state: "failed", outcome: { fault } });
 export const cancellation = (id: string): DomainEvent => jobEvents.VolumeJobEnded.of(id, { state: "cancelled", outcome: {} });
 
-function stepOf(world: World, job: VolumeJob): Events {
+function planJobStep(world: World, job: VolumeJob): Events {
   const { id, row } = job;
   if (!isOpen(row)) return [];
   const fault = nodeFault(world, job) ?? (row.state === "swapping" ? null : volumeFault(world, job));
   if (fault !== null) return [failure(id, fault)];
   if (row.cancelling) return isResponding(world, row.node ?? "") ? [] : [cancellation(id)];
   if (row.state === "staged") return swapObstacle(world, job) === null ? swap(world, job) : [];
-  const dispatch = row.state === "queued" ? dispatchOf(world, job) : {};
+  const dispatch = row.state === "queued" ? planDispatch(world, job) : {};
   if (!("node" in dispatch)) return [];
   const excess = row.task.kind === "snapshot" ? snapshotExcess(world, row.volume, row.dueAt !== null) : null;
   return [excess === null ? orderOn(world, job, String(dispatch.node)) : failure(id, excess)];
@@ -77,7 +77,7 @@ function nodeFault(world: World, { row: { order, state } }: VolumeJob): string |
   if (order === null) return null;
   const { node, incarnation } = order;
   const advice = state === "swapping" ? "; the data may be the old or the new: restore again" : "";
-  if (candidateOf(world, node)?.incarnation !== incarnation) return `${node} is no node any more${advice}`;
+  if (findCandidate(world, node)?.incarnation !== incarnation) return `${node} is no node any more${advice}`;
   return isProven(world, node, incarnation) ? `${node} is fenced${advice}` : null;
 }
 
@@ -87,7 +87,7 @@ function volumeFault(world: World, { row: { volume, task, requested, order } }: 
   // It may have ended in the entries that were lost, and would now replace what has been written since.
   if (replacesData(task) && requested.index < (world.get(generations, generationId)?.index ?? 0))
     return "the cluster was recovered meanwhile; look at the data before you restore again";
-  if (order === null && usesRepository(task) && policyOf(world, volume, task).repository === undefined)
+  if (order === null && usesRepository(task) && resolveBackupPolicy(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
   if (task.kind === "restore") {
     const declared = declarationOf(world, volume);
@@ -97,7 +97,7 @@ function volumeFault(world: World, { row: { volume, task, requested, order } }: 
   }
   if (!needsData(task)) return null;
   if (row?.wanted !== "kept") return `${volume} is removed`;
-  if (order === null && candidateOf(world, row.node) === undefined)
+  if (order === null && findCandidate(world, row.node) === undefined)
     return `${volume} is on ${row.node}, which is no node any more`;
   return order !== null && order.node !== row.node ? `${volume} has moved to ${row.node}` : null;
 }
@@ -141,14 +141,14 @@ function tidy(world: World, volume: string, jobs: readonly VolumeJob[]): Events 
   const catalog = world.get(catalogs, volume)?.row;
   if (catalog === undefined) return events;
   if (!isOfWorkload(world, volume, catalog.created)) events.push(VolumeBackupsForgotten.of(volume, {}));
-  else if (catalog.snapshots.length > snapshotsOf(world, volume).length)
+  else if (catalog.snapshots.length > listSnapshots(world, volume).length)
     events.push(VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] }));
   return events;
 }
 
 /** One entry requests the job of a due time and names the next, so no leader can skip or repeat one. */
 function advanceSchedule(world: World, volume: string, kind: "backup" | "snapshot", now: number, bits: string): Events {
-  const [schedule, known] = [scheduleOf(world, volume, kind), catalogOf(world, volume).next[kind]];
+  const [schedule, known] = [findSchedule(world, volume, kind), catalogOf(world, volume).next[kind]];
   const advance = (after: number): DomainEvent => {
     const at = schedule && nextDueTime(schedule, after);
     return VolumeScheduleAdvanced.of(volume, { kind, next: schedule && at != null ? { schedule, at } : null });
@@ -159,7 +159,7 @@ function advanceSchedule(world: World, volume: string, kind: "backup" | "snapsho
   return [request(world, jobId(volume, bits), { kind }, known.at), advance(Math.max(known.at, now - backlogMs))];
 }
 
-function scheduleOf(world: World, volume: string, kind: "backup" | "snapshot") {
+function findSchedule(world: World, volume: string, kind: "backup" | "snapshot") {
   const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
   const [policy, name] = [workload?.spec.backup, declarationOf(world, volume)?.name];
   if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;

@@ -3,32 +3,32 @@ import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { isOpen, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
-import { dispatchOf } from "./dispatch.ts";
+import { planDispatch } from "./dispatch.ts";
 import { jobsOf, swapObstacle } from "./review.ts";
 import type { CatalogShown, JobShown } from "./shapes.ts";
 import { catalogOf, isOfWorkload } from "./state.ts";
-import { policyOf, snapshotsOf } from "./target.ts";
+import { resolveBackupPolicy, listSnapshots } from "./target.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
-  const [waiting, progress] = [waitingOf(world, job), report?.progress ?? null];
+  const [waiting, progress] = [explainWait(world, job), report?.progress ?? null];
   const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
   return { id: job.id, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
 }
 
-function waitingOf(world: World, job: VolumeJob): string | null {
+function explainWait(world: World, job: VolumeJob): string | null {
   const { state, node, delay } = job.row;
   if (!isOpen(job.row)) return null;
   if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
   if (state === "staged") return swapObstacle(world, job);
   if (node !== null) return isResponding(world, node) ? null : `${node} does not answer`;
-  const dispatch = dispatchOf(world, job);
+  const dispatch = planDispatch(world, job);
   return "waits" in dispatch ? dispatch.waits : delay;
 }
 
 export function showCatalog(world: World, volume: string): CatalogShown {
   const { location, backups, verified, next } = catalogOf(world, volume);
-  const repository = policyOf(world, volume).repository?.location ?? null;
+  const repository = resolveBackupPolicy(world, volume).repository?.location ?? null;
   const jobs = jobsOf(world, volume).filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
   const open = jobs.filter(({ row }) => isOpen(row)).map((job) => showJob(world, job));
   const failures = ["snapshot", "backup", "verify"].flatMap((kind) => {
@@ -41,7 +41,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     volume,
     repository,
     backups: location === repository ? backups : [],
-    snapshots: snapshotsOf(world, volume),
+    snapshots: listSnapshots(world, volume),
     verified: location === repository ? verified : null,
     nextBackupAt: next.backup?.at ?? null,
     nextSnapshotAt: next.snapshot?.at ?? null,

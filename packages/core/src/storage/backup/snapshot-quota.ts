@@ -1,10 +1,10 @@
 /** A snapshot may come to hold as much as its volume, so it counts with that size against its tenant's disk quota. */
 import { noReservation } from "../../workloads/bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
-import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
+import { sumAccount, quotaExcess } from "../../workloads/scheduler/ledger.ts";
 import { parentOf, volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
-import { policyOf, snapshotsOf } from "./target.ts";
+import { resolveBackupPolicy, listSnapshots } from "./target.ts";
 
 /**
  * Why the volume may not get one more, or null. Only new snapshots are refused: counted in auctions, those that exist would keep a
@@ -14,14 +14,17 @@ export function snapshotExcess(world: World, volume: string, isScheduled: boolea
   const row = world.get(volumes, volume)?.row;
   if (row?.tenant == null) return null;
   // It takes the place of the schedule's oldest.
-  if (isScheduled && snapshotsOf(world, volume).filter((each) => each.scheduled).length >= policyOf(world, volume).keepSnapshots)
+  if (
+    isScheduled &&
+    listSnapshots(world, volume).filter((each) => each.scheduled).length >= resolveBackupPolicy(world, volume).keepSnapshots
+  )
     return null;
-  let diskBytes = accountOf(world, "tenant", row.tenant).reserved.diskBytes + row.sizeBytes;
+  let diskBytes = sumAccount(world, "tenant", row.tenant).reserved.diskBytes + row.sizeBytes;
   for (const each of world.by(volumes, "tenant", row.tenant)) {
     const underWay = world
       .by(volumeJobs, "instance", parentOf(each.id))
       .filter(({ row: job }) => job.volume === each.id && job.task.kind === "snapshot" && job.order !== null);
-    diskBytes += each.row.sizeBytes * (snapshotsOf(world, each.id).length + underWay.length);
+    diskBytes += each.row.sizeBytes * (listSnapshots(world, each.id).length + underWay.length);
   }
   const excess = quotaExcess(world, row.tenant, { reserved: { ...noReservation, diskBytes }, instances: 0 });
   return excess && `with its snapshots, ${excess.detail}; remove one, or have the quota raised`;

@@ -13,7 +13,7 @@ export const declarationOf = entryOfVolume;
 export const needsData = ({ kind }: JobTask): boolean => !["verify", "list", "restore"].includes(kind);
 
 /** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
-export function policyOf(world: World, volume: string, task?: JobTask): BackupPolicy {
+export function resolveBackupPolicy(world: World, volume: string, task?: JobTask): BackupPolicy {
   const own = specOfVolume(world, volume);
   const source = task !== undefined && "from" in task ? specOfVolume(world, task.from) : undefined;
   const isUsable = source?.backup?.repository !== undefined && source.tenant === own?.tenant;
@@ -21,7 +21,7 @@ export function policyOf(world: World, volume: string, task?: JobTask): BackupPo
 }
 
 /** They stay behind when the volume goes on on another node. */
-export function snapshotsOf(world: World, volume: string): readonly Snapshot[] {
+export function listSnapshots(world: World, volume: string): readonly Snapshot[] {
   const [{ snapshots, snapshotsOn }, row] = [catalogOf(world, volume), world.get(volumes, volume)?.row];
   return row?.wanted === "kept" && (snapshotsOn === null || snapshotsOn === row.node) ? snapshots : [];
 }

@@ -3,7 +3,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { promotionRefusal } from "../../workloads/scheduler/volume-failover.ts";
-import { choiceCommand, rivalOf, rivalText } from "../../workloads/scheduler/volume-rival.ts";
+import { choiceCommand, findRival, rivalText } from "../../workloads/scheduler/volume-rival.ts";
 import { volumes, type VolumeRow } from "./state.ts";
 
 const volumesAt = (world: World, node: string): readonly string[] => [
@@ -19,7 +19,7 @@ export const volumeWaits: Condition<VolumeRow> = {
   wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const volume = world.get(volumes, id);
-    const rival = volume && rivalOf(world, volume);
+    const rival = volume && findRival(world, volume);
     if (volume !== undefined && rival !== undefined)
       return {
         summary: rivalText(volume, rival),

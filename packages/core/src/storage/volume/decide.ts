@@ -11,7 +11,7 @@
  */
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
-import { scoreOf } from "../../workloads/bid/score.ts";
+import { computeScore } from "../../workloads/bid/score.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -21,17 +21,17 @@ import { sees } from "../../kernel/tenancy.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
-import { rulesOf } from "../../workloads/pool/state.ts";
+import { poolRules } from "../../workloads/pool/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { viewersOf, volumes, type Volume } from "./state.ts";
 import { isOnNodeDisk } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { candidateOf, ineligibility } from "../../workloads/scheduler/eligibility.ts";
-import { accountOf, quotaExcess } from "../../workloads/scheduler/ledger.ts";
-import { isResponding, lossOf, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { rivalOf } from "../../workloads/scheduler/volume-rival.ts";
+import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { sumAccount, quotaExcess } from "../../workloads/scheduler/ledger.ts";
+import { isResponding, estimateLossMs, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { findRival } from "../../workloads/scheduler/volume-rival.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
 
@@ -67,7 +67,7 @@ export const volumeRules = [
   commands.AssignReplica.decidedBy((world, { id, bids }) => {
     const [volume, spec] = [world.get(volumes, id), specOfVolume(world, id)];
     if (volume?.row.wanted !== "kept" || volume.row.replica !== null || spec === undefined) return nothing;
-    return replicationOf(world, id) === undefined || rivalOf(world, volume) !== undefined
+    return replicationOf(world, id) === undefined || findRival(world, volume) !== undefined
       ? nothing
       : assignReplica(world, volume, spec, bids);
   }),
@@ -103,7 +103,7 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
     return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
   const refusal = promotionRefusal(world, volume);
   if (refusal !== null) return refusal;
-  const lossMs = lossOf(world, volume, now) ?? Infinity;
+  const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
   if (lossMs <= acceptedLossMs) return { events: [promotionOrder(world, volume, lossMs)] };
   return reject(
     "conflict",
@@ -141,7 +141,7 @@ function recordLostPromotion(world: World, { id, row }: Volume, node: string, ep
 
 /** A person decides between the recorded primary and a rival, a node that claims a later promotion. The other one sets its data aside. */
 function choosePrimary(world: World, volume: Volume, node: string): Decision {
-  const [{ id, row }, rival] = [volume, rivalOf(world, volume)];
+  const [{ id, row }, rival] = [volume, findRival(world, volume)];
   const hint = `see: aether volume show ${id}`;
   if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
   if (node !== row.node && node !== rival.node)
@@ -169,19 +169,19 @@ function assignReplica(
   const { node: primary, sizeBytes, tenant } = volume.row;
   const demand = { ...noReservation, diskBytes: sizeBytes };
   if (tenant !== null) {
-    const { reserved, instances } = accountOf(world, "tenant", tenant);
+    const { reserved, instances } = sumAccount(world, "tenant", tenant);
     const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
     if (excess !== null) return recordFault(volume, `with a replica, ${excess.detail}`);
   }
-  const [rules, labels] = [rulesOf(world, constraints.pool), candidateOf(world, primary)?.profile.labels];
+  const [rules, labels] = [poolRules(world, constraints.pool), findCandidate(world, primary)?.profile.labels];
   const eligible = Object.entries(bids).flatMap(([node, bid]) => {
-    const candidate = candidateOf(world, node);
+    const candidate = findCandidate(world, node);
     if (node === primary || candidate === undefined || ineligibility(candidate, constraints) !== null) return [];
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
     const { profile, incarnation } = candidate;
-    const score = scoreOf(
+    const score = computeScore(
       isOnNodeDisk(volume.row) ? demand : noReservation,
-      { offer: bid.offer, reserved: accountOf(world, "node", node).reserved, limits: profile.limits },
+      { offer: bid.offer, reserved: sumAccount(world, "node", node).reserved, limits: profile.limits },
       rules,
     );
     const differs = (label: string): number => Number(profile.labels[label] !== labels?.[label]);

@@ -7,11 +7,11 @@ import type { World } from "../../kernel/world.ts";
 import { entryFor } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
-import { candidateOf, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import {
   workloadOfVolume,
-  lossOf,
+  estimateLossMs,
   isResponding,
   promotionRefusal,
   placementsOf,
@@ -44,7 +44,7 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
   const { node, replica, promotion, wanted } = volume.row;
   const workload = world.get(workloads, writerOf(volume))?.row;
   if (replica === null || workload === undefined || wanted === "deleted") return null;
-  const [holder, replication, { constraints }] = [candidateOf(world, replica.node), replicationOf(world, id), workload.spec];
+  const [holder, replication, { constraints }] = [findCandidate(world, replica.node), replicationOf(world, id), workload.spec];
   const hasLeft = holder?.incarnation !== replica.incarnation;
   if (promotion !== null)
     return hasLeft || isResponding(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
@@ -57,7 +57,7 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
     return hasLeft || isLost || mismatch(holder, constraints) !== null ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
   }
 
-  const lossMs = lossOf(world, volume, now) ?? Infinity;
+  const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
   if (hasLeft || !wantsInstances(workload) || lossMs > (replication?.maxLossMs ?? -1)) return null;
   // After a failed promotion a person decides.
   if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;

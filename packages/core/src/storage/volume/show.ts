@@ -1,7 +1,7 @@
 import type { World } from "../../kernel/world.ts";
 import { writerOf, type Volume } from "./state.ts";
-import { lossOf, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { rivalOf } from "../../workloads/scheduler/volume-rival.ts";
+import { estimateLossMs, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { findRival } from "../../workloads/scheduler/volume-rival.ts";
 import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
 import type { VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
@@ -9,7 +9,7 @@ import { replicationOf } from "./replicas.ts";
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
   const { node, driver, sizeBytes, tenant, wanted, replica, promoted, leftovers } = row;
-  const rival = rivalOf(world, volume);
+  const rival = findRival(world, volume);
   const declared = replicationOf(world, id);
   const replication = {
     everyMs: declared?.everyMs ?? null,
@@ -17,7 +17,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     node: replica?.node ?? null,
     asOf: replica?.copy?.asOf ?? null,
     bytes: replica?.copy?.bytes ?? null,
-    lossMs: lossOf(world, volume, now),
+    lossMs: estimateLossMs(world, volume, now),
     fault: replica?.unpackFault ?? row.fault,
     promotable: promotionRefusal(world, volume) === null,
     promoting: row.promotion !== null,

@@ -8,7 +8,7 @@ import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
 import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
 import { noArtifact } from "./find.ts";
 import { shortDigest, tagText } from "./names.ts";
-import { artifacts, expiryOf, installedBy, isInUse, tagsFor, usersOf } from "./state.ts";
+import { artifacts, expiryOf, installedBy, isInUse, tagsFor, findUsers } from "./state.ts";
 
 const artifactsMax = 10_000;
 const tagsMax = 100;
@@ -32,7 +32,7 @@ export const artifactRules = [
     const deleted = all.filter((one) => shown([one]).some((text) => text === (tag ?? text)));
     if (deleted.length === 0) return noArtifact(tag ?? id);
     const left = all.filter((one) => !deleted.includes(one));
-    const [user, ...more] = usersOf(world, id, actor);
+    const [user, ...more] = findUsers(world, id, actor);
     if (shown(left).length === 0 && user !== undefined)
       return reject(
         "conflict",

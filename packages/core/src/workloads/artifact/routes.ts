@@ -8,7 +8,7 @@ import { DeleteArtifact } from "./commands.ts";
 import { ArtifactBytes, NewTag, Tag } from "./events.ts";
 import { findArtifacts, isNamed } from "./find.ts";
 import { artifactBytesMax, partBytes, tagText } from "./names.ts";
-import { artifacts, tagsFor, usersOf } from "./state.ts";
+import { artifacts, tagsFor, findUsers } from "./state.ts";
 
 const Names = Schema.Array(Schema.String);
 const summary = { digest: Schema.String, bytes: Count, tags: Schema.Array(Tag) };
@@ -77,7 +77,7 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
       const found = findArtifacts(world, params.reference, caller);
       if ("rejected" in found) return found;
       const [{ digest, row, tag }] = found;
-      return { index, ...tag, digest, bytes: row.bytes, tags: tagsFor(caller, row), workloads: usersOf(world, digest, caller) };
+      return { index, ...tag, digest, bytes: row.bytes, tags: tagsFor(caller, row), workloads: findUsers(world, digest, caller) };
     },
   }),
   remove: route({

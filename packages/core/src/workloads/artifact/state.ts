@@ -42,7 +42,7 @@ export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undef
 }
 
 /** The workloads, services and queued deployments that name it, removed ones too. */
-export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
+export const findUsers = (world: World, digest: string, caller?: Identity): readonly string[] =>
   [
     ...world.by(workloads, "artifact", digest).map(({ id, row }) => [id, row.spec.tenant] as const),
     ...world.by(services, "artifact", digest).map(({ id, row }) => [id, row.tenant] as const),
@@ -57,7 +57,7 @@ export const installedBy = (world: World, digest: string): string | undefined =>
   ][0];
 
 export const isInUse = (world: World, digest: string): boolean =>
-  usersOf(world, digest).length > 0 || installedBy(world, digest) !== undefined;
+  findUsers(world, digest).length > 0 || installedBy(world, digest) !== undefined;
 
 export function evolveArtifact(
   row: ArtifactRow | undefined,

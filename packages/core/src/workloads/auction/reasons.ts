@@ -31,7 +31,7 @@ export class Tallies {
 export const isUnheard = ({ reason }: Reason): boolean => reason === "late" || reason === "not-asked";
 
 /** Counts and amounts move with every measurement, and make no new reason. Nor does a reason go because its nodes were not heard. */
-export function isNews(before: readonly Tally[] | undefined, now: readonly Tally[]): boolean {
+export function hasNewReason(before: readonly Tally[] | undefined, now: readonly Tally[]): boolean {
   if (before === undefined) return true;
   const exceeds = (a: readonly Tally[], b: readonly Tally[]): boolean =>
     a.some((one) => !isUnheard(one) && b.every(({ reason }) => reason !== one.reason));

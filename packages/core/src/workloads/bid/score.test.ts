@@ -6,7 +6,7 @@ import { bidOrder } from "../auction/rank.ts";
 import { GiB } from "../spec/testing/specs.ts";
 import { isBidAnswer } from "./answer.ts";
 import { noReservation, plus, type Offer, type Reservation } from "./protocol.ts";
-import { defaultBidRules, scoreOf, type NodeState } from "./score.ts";
+import { defaultBidRules, computeScore, type NodeState } from "./score.ts";
 
 type Pair = [number, number];
 type BidCase = Record<"cores" | "load" | "celsius", number> & {
@@ -34,7 +34,7 @@ function bid(
   reserved: Partial<Reservation> = {},
   limits: NodeState["limits"] = {},
 ) {
-  const score = scoreOf(
+  const score = computeScore(
     plus(noReservation, asked),
     { offer: { ...idle, ...offer }, reserved: plus(noReservation, reserved), limits },
     defaultBidRules,

@@ -37,7 +37,7 @@ export interface NodeState {
 }
 
 /** 1 to 1000: the weighted share of the node that stays free with the request on it, lowered near a thermal limit. */
-export function scoreOf(asked: Reservation, { offer, reserved, limits }: NodeState, rules: BidRules): number | NoBid {
+export function computeScore(asked: Reservation, { offer, reserved, limits }: NodeState, rules: BidRules): number | NoBid {
   const { cpuMillis, memoryBytes, diskBytes, thermalMargin } = offer;
   if (cpuMillis === "unknown") return { reason: "cpu-unknown" };
   if (memoryBytes === "unknown") return { reason: "memory-unknown" };
@@ -47,15 +47,17 @@ export function scoreOf(asked: Reservation, { offer, reserved, limits }: NodeSta
   const ballooned = reserved.balloonBytes + asked.balloonBytes;
   const promised = reserved.memoryBytes + asked.memoryBytes;
   const backed = (promised - ballooned) / rules.memoryOvercommit + ballooned / rules.balloonOvercommit;
-  const memoryRoom = roomOf(memoryBytes, 1, rules);
+  const memoryRoom = capacity(memoryBytes, 1, rules);
   // Overcommit lets instances share. It never gives one of them more than the node has.
   const memory = Math.min(memoryRoom - Math.max(backed, asked.memoryBytes), (limits.memoryBytes ?? Infinity) - promised);
   if (memory < 0) return { reason: "memory", shortBy: Math.ceil(-memory) };
   if (asked.cpuMillis > cpuMillis.total) return { reason: "cpu", shortBy: asked.cpuMillis - cpuMillis.total };
   const cpu =
-    Math.min(roomOf(cpuMillis, rules.cpuOvercommit, rules), limits.cpuMillis ?? Infinity) - reserved.cpuMillis - asked.cpuMillis;
+    Math.min(capacity(cpuMillis, rules.cpuOvercommit, rules), limits.cpuMillis ?? Infinity) -
+    reserved.cpuMillis -
+    asked.cpuMillis;
   if (cpu < 0) return { reason: "cpu", shortBy: Math.ceil(-cpu) };
-  const disk = Math.min(roomOf(diskBytes, 1, rules), limits.diskBytes ?? Infinity) - reserved.diskBytes - asked.diskBytes;
+  const disk = Math.min(capacity(diskBytes, 1, rules), limits.diskBytes ?? Infinity) - reserved.diskBytes - asked.diskBytes;
   if (disk < 0) return { reason: "disk", shortBy: Math.ceil(-disk) };
   if (reserved.units + asked.units > unitsMax) return { reason: "full" };
 
@@ -69,7 +71,7 @@ export function scoreOf(asked: Reservation, { offer, reserved, limits }: NodeSta
 }
 
 /** What workloads may reserve in all. The host's own use comes out of its reserve first. */
-function roomOf({ total, outside }: Exclude<Supply, "unknown">, overcommit: number, { hostReservePercent }: BidRules): number {
+function capacity({ total, outside }: Exclude<Supply, "unknown">, overcommit: number, { hostReservePercent }: BidRules): number {
   const whole = total * overcommit;
   return whole - Math.max(outside, (whole * hostReservePercent) / 100);
 }
@@ -77,11 +79,11 @@ function roomOf({ total, outside }: Exclude<Supply, "unknown">, overcommit: numb
 const shareOf = (free: number, whole: number, limit = Infinity): number => free / Math.max(1, Math.min(whole, limit));
 
 /** A node's answer. `lacks` says why not, for each of the announced needs that it cannot meet. */
-export const answerOf = ({ pools, requests }: Announcement, node: NodeState, lacks: BidAnswer["lacks"]): BidAnswer => ({
+export const buildBidAnswer = ({ pools, requests }: Announcement, node: NodeState, lacks: BidAnswer["lacks"]): BidAnswer => ({
   v: bidVersion,
   offer: node.offer,
   bids: requests.map(({ pool, reservation, needs }) => {
-    const score = scoreOf(reservation, node, pools[pool] ?? defaultBidRules);
+    const score = computeScore(reservation, node, pools[pool] ?? defaultBidRules);
     return typeof score === "number" && !needs.some((need) => Object.hasOwn(lacks, need)) ? score : -1;
   }),
   lacks,

@@ -5,7 +5,7 @@ import { AccessClosed, AccessOpened } from "./events.ts";
 import { accesses } from "./state.ts";
 
 const openMax = 64;
-const lateLevel = 6;
+const lateFeatureLevel = 6;
 
 export const accessRules = [
   OpenAccess.decidedBy((world, { id, by, kind, target, node, placement, address, member, session, openedAt }) => {
@@ -17,7 +17,7 @@ export const accessRules = [
         `${openMax} shells, commands and copies are open in ${id}`,
         `see whose they are: aether history access/${id}`,
       );
-    const late = openedAt !== undefined && (theCluster(world)?.row.featureLevel ?? 0) >= lateLevel ? { openedAt } : {};
+    const late = openedAt !== undefined && (theCluster(world)?.row.featureLevel ?? 0) >= lateFeatureLevel ? { openedAt } : {};
     return { events: [AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late })] };
   }),
   CloseAccess.decidedBy((world, { id, code, session }) => {

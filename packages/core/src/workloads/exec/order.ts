@@ -37,7 +37,7 @@ trap 'exit 1' HUP PIPE TERM
 [ -e "$draft/complete" ]
 put "$draft/item" "$to"`;
 
-export function orderOf(request: AccessRequest, session: string): Extract<StreamOrder, { t: "exec" }> {
+export function toStreamOrder(request: AccessRequest, session: string): Extract<StreamOrder, { t: "exec" }> {
   if (request.t === "exec") return request;
   const { placement } = request;
   // No program takes it for an option.
@@ -46,7 +46,7 @@ export function orderOf(request: AccessRequest, session: string): Extract<Stream
   return { t: "exec", placement, command: ["sh", "-c", upload, "sh", path, request.name, session], graceMs: 5_000 };
 }
 
-export function recordOf(request: AccessRequest): Pick<typeof AccessOpened.Type, "kind" | "target"> {
+export function toAccessRecord(request: AccessRequest): Pick<typeof AccessOpened.Type, "kind" | "target"> {
   if (request.t !== "exec") return { kind: request.t, target: request.path || "." };
   const [target = ""] = request.command;
   return { kind: target === "" || request.terminal !== undefined ? "shell" : "exec", target };

@@ -2,7 +2,7 @@
 import { key } from "../../config/toml/keys.ts";
 import { defaultBackupPolicy, HostKey, Location, Method, Region, SecretReference } from "../spec/backup.ts";
 import type { BackupPolicy } from "../spec/backup.ts";
-import { scheduleOf } from "../spec/cron.ts";
+import { normaliseSchedule } from "../spec/cron.ts";
 import { Name } from "../spec/spec.ts";
 import * as is from "./values.ts";
 
@@ -32,7 +32,7 @@ const keys = {
   ),
   schedule: key(is.schedule, '"30 2 * * *"', "only by hand", "When backups are made: see [schedules](#schedules)."),
   snapshot_schedule: key(is.schedule, '"@hourly"', "only by hand", "When snapshots are taken."),
-  time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "Of both schedules."),
+  time_zone: key(is.textValue(64), '"Europe/Berlin"', "UTC", "Of both schedules."),
   volumes: key(is.names(Name, 8), '["data"]', "all", "The volumes that the schedules are for."),
   before: key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),
   after: key(is.command, '"rm -f data/dump.sql"', "none", "Runs inside the instance afterwards, also after a failure."),
@@ -61,12 +61,12 @@ export const backupSection = {
 
 type Written = { readonly [N in keyof typeof keys]?: (typeof keys)[N]["schema"]["Type"] };
 
-export function backupPolicyOf(written: Written, cronOf = (cron: string) => cron): BackupPolicy {
+export function buildBackupPolicy(written: Written, cronOf = (cron: string) => cron): BackupPolicy {
   const { repository: location, password, region, volumes, before, after, method, time_zone: timeZone = "UTC" } = written;
   const { access_key: accessKey, secret_key: secretKey, ssh_key: sshKey, host_key: hostKey } = written;
   const { keep_last: last, keep_hourly: hourly, keep_daily: daily } = written;
   const { keep_weekly: weekly, keep_monthly: monthly, keep_yearly: yearly } = written;
-  const stored = (cron: string | undefined) => (cron === undefined ? undefined : scheduleOf(cronOf(cron), timeZone));
+  const stored = (cron: string | undefined) => (cron === undefined ? undefined : normaliseSchedule(cronOf(cron), timeZone));
   const repository = { location: location ?? "", password, accessKey, secretKey, region, sshKey, hostKey };
   const policy = {
     // Keys without a location are a fault that the rules name.

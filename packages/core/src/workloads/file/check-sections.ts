@@ -11,7 +11,7 @@ const keys = {
   ),
   command: key(is.command, '["pg_isready"]', "none", "Runs inside the instance. Exit code 0 passes."),
   port: key(is.name, '"web"', "the first TCP port", "The name of the port to check."),
-  path: key(is.textOf(1_024), '"/healthz"', "/", "What an http check gets. A status from 200 to 399 passes."),
+  path: key(is.textValue(1_024), '"/healthz"', "/", "What an http check gets. A status from 200 to 399 passes."),
   headers: {
     ...key(
       is.headers,

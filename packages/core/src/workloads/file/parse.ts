@@ -5,10 +5,10 @@ import { splitZone } from "../spec/cron.ts";
 import { resolves } from "../spec/references.ts";
 import { specFaults } from "../spec/rules.ts";
 import { misspelling } from "./misspelt-reference.ts";
-import { WorkloadReader, type Surroundings } from "./reader.ts";
+import { WorkloadReader, type FileEnvironment } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { slippedKeyWarnings } from "./slipped-keys.ts";
-import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
+import { inferKind, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
 import { isName } from "./values.ts";
 
 /** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
@@ -28,7 +28,7 @@ export interface ParsedWorkload {
 type Parsed = { readonly ok: ParsedWorkload } | { readonly errors: readonly ConfigError[] };
 
 /** `defaultName` counts when the file names none. An error's `expected` is its remedy. */
-export function parseWorkloadFile(text: string, around: Surroundings, defaultName = ""): Parsed {
+export function parseWorkloadFile(text: string, around: FileEnvironment, defaultName = ""): Parsed {
   const parsed = parseTomlFile(text, remedies('name = "web"'));
   if ("error" in parsed) return { errors: [parsed.error] };
   const { workload, faults } = readWorkloadTree(parsed.tree, around, defaultName);
@@ -36,19 +36,19 @@ export function parseWorkloadFile(text: string, around: Surroundings, defaultNam
 }
 
 /** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
-export function readWorkloadTree(tree: Record<string, unknown>, around: Surroundings, defaultName: string) {
+export function readWorkloadTree(tree: Record<string, unknown>, around: FileEnvironment, defaultName: string) {
   const { reader, file } = readWithReferences(tree, around);
   const warnings = [...reader.notes, ...slippedKeyWarnings(file)];
   if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
     warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
-  const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around), warnings };
+  const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: collectSources(file, around), warnings };
   checkFile(workload, around, reader);
   checkSpec(workload, reader);
   return { workload, faults: reader.faults };
 }
 
 /** What is a reference depends on the file's ports, volumes and `uses`. A file without any gives the spec that it always gave. */
-function readWithReferences(tree: Record<string, unknown>, around: Surroundings) {
+function readWithReferences(tree: Record<string, unknown>, around: FileEnvironment) {
   const plain = new WorkloadReader(around);
   const plainFile = plain.read(tree);
   if (plain.candidates.length === 0) return { reader: plain, file: plainFile };
@@ -64,19 +64,19 @@ function readWithReferences(tree: Record<string, unknown>, around: Surroundings)
   return { reader, file };
 }
 
-function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Source[] {
+function collectSources(file: WorkloadFile, { isFile }: FileEnvironment): readonly Source[] {
   return (["artifact", "image", "kernel", "initrd"] as const).flatMap((key): Source[] => {
     const text = file[key];
     if (text === undefined) return [];
     if (/^[./~]/.test(text) || isFile(text)) return [{ key, text, from: "file" }];
     if (!text.includes("/")) return [{ key, text, from: "artifact" }];
-    const isTag = key === "image" && kindOf(file) !== "vm" && !/\.(?:tar|tgz|gz)$/.test(text);
+    const isTag = key === "image" && inferKind(file) !== "vm" && !/\.(?:tar|tgz|gz)$/.test(text);
     return [{ key, text, from: isTag ? "registry" : "file" }];
   });
 }
 
 /** What the stored spec no longer shows. */
-function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings, reader: WorkloadReader): void {
+function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironment, reader: WorkloadReader): void {
   const lacks = (value: unknown, ...path: Path): boolean => value === undefined && !reader.isBroken(path);
   if (lacks(file.name, "name") && !isName(name)) reader.fault(["name"], "name is missing", 'for example: name = "web"');
   if (file.type === "daemon" && file.replicas !== undefined)
@@ -86,7 +86,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings
   const [zone] = splitZone(file.schedule ?? "");
   if (zone !== undefined && file.time_zone !== undefined && zone !== file.time_zone)
     reader.fault(["time_zone"], `the schedule names the time zone ${zone}`, "write only one of the two");
-  if (kindOf(file) === "container" && lacks(file.kind, "kind") && /\.(?:qcow2|img|raw|ext4)$/i.test(file.image ?? ""))
+  if (inferKind(file) === "container" && lacks(file.kind, "kind") && /\.(?:qcow2|img|raw|ext4)$/i.test(file.image ?? ""))
     reader.fault(["image"], "this looks like a machine's disk", 'add kind = "vm"');
   for (const [at, { content, source }] of (file.files ?? []).entries()) {
     if (lacks(content, "files", at, "content") && lacks(source, "files", at, "source"))
@@ -132,7 +132,7 @@ function checkSpec({ file, sources }: ParsedWorkload, reader: WorkloadReader): v
   const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);
   const isCheckInDoubt = isLost("ports") || ["health", "readiness"].some((kind) => reader.isBroken([kind, "command"]));
   for (const { path, message, hint } of specFaults(toSpec(file, pinned))) {
-    const place = placeOf(path, file);
+    const place = locateKey(path, file);
     const follows =
       (isKindInDoubt && /\ba (?:process|container|vm)\b/.test(message)) || (place.at(-1) === "port" && isCheckInDoubt);
     if (!follows && !reader.isBroken(place)) reader.faults.push({ path: place, message, hint });
@@ -152,7 +152,7 @@ const keysOfFields: Readonly<Record<string, Path>> = {
   "vm.userData": ["cloud_init", "user_data"],
 };
 
-function placeOf(field: Path, file: WorkloadFile): Path {
+function locateKey(field: Path, file: WorkloadFile): Path {
   const path = field[0] === "template" ? field.slice(1) : field;
   return keysOfFields[path.join(".")] ?? (path[0] === "vm" ? [machineKeyIn(file) ?? "kind"] : path);
 }

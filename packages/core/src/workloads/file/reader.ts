@@ -13,7 +13,7 @@ import { moveUp } from "./slipped-keys.ts";
 import { explainUnknownKey } from "./synonyms.ts";
 
 /** The computer on which the file is read. Paths are as the file has them. */
-export interface Surroundings {
+export interface FileEnvironment {
   readonly env: ReferenceSources["env"];
   readonly isFile: (path: string) => boolean;
   readonly isFolder?: (path: string) => boolean;
@@ -30,11 +30,11 @@ export class WorkloadReader extends TableReader<Key | Section> {
   readonly candidates: { readonly path: Path; readonly inner: string }[] = [];
   /** Keys that are wrong or misspelt. What follows from their absence is not reported. */
   readonly #broken = new Set<string>();
-  readonly #computer: Surroundings;
+  readonly #computer: FileEnvironment;
   readonly #references: ReadonlySet<string> | undefined;
 
   /** `references`: the candidates that an earlier reading has found to be references. */
-  constructor(computer: Surroundings, references?: ReadonlySet<string>) {
+  constructor(computer: FileEnvironment, references?: ReadonlySet<string>) {
     super();
     this.#computer = computer;
     this.#references = references;

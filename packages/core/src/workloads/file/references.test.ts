@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { levelOfSpec } from "../spec/level.ts";
+import { specFeatureLevel } from "../spec/feature-level.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
 
@@ -25,7 +25,7 @@ describe("references to the instance", () => {
       command: ["a", text],
       environment: { A: text.replace("${P", "$$${P") },
     });
-    expect(levelOfSpec(spec)).toBe(6);
+    expect(specFeatureLevel(spec)).toBe(6);
   });
 
   it.each([
@@ -35,7 +35,7 @@ describe("references to the instance", () => {
     const spec = parse(`command = ["a", "${text} $\${ports:http}"]\nenvironment.A = "${text}"${rest}`);
     expect(spec.template.command).toEqual(["a", `${text} \${ports:http}`]);
     expect(spec.template.environment).toEqual({ A: text.split("${").join("$${") });
-    expect(levelOfSpec(spec)).toBeLessThan(6);
+    expect(specFeatureLevel(spec)).toBeLessThan(6);
   });
 
   it.each([

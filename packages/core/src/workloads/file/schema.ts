@@ -62,7 +62,7 @@ export const runKeys = {
   disk: key(is.size(0), '"10GiB"', '`"0B"`', "Disk space reserved for each instance, besides its volumes."),
   replicas: key(is.whole(0, replicasMax), "3", "`1`", "How many instances run. Not for a daemon."),
   schedule: key(is.schedule, '"30 2 * * *"', "it runs once", "When a job runs: see [schedules](#schedules)."),
-  time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
+  time_zone: key(is.textValue(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
   timeout: key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
   singleton: key(is.truth, "true", "`false`", "Never runs twice at a time."),
   when_cut_off: key(
@@ -120,7 +120,7 @@ export const machineKeys = {
   machine: key(is.choice("q35", "microvm"), '"microvm"', "q35", "QEMU's machine type."),
   kernel: key(is.location, '"./vmlinuz"', "the image boots by itself", "Firecracker and microvm need one."),
   initrd: key(is.location, '"./initrd.img"', "none", "The kernel's initial RAM disk."),
-  kernel_args: key(is.textOf(2_048), '"root=/dev/vda1"', "none", "Added to the kernel's command line."),
+  kernel_args: key(is.textValue(2_048), '"root=/dev/vda1"', "none", "Added to the kernel's command line."),
   balloon: key(is.truth, "true", "false", "Adds a memory balloon, so that the pool may overcommit its memory."),
 };
 
@@ -151,7 +151,7 @@ export const sections = {
     entriesMax: 64,
     keys: {
       path: key(is.path, '"app.conf"', null, inside),
-      content: withSecrets(key(is.textOf(65_536), '"token = ${secrets:shop/token}"', "from `source`", "The file's text.")),
+      content: withSecrets(key(is.textValue(65_536), '"token = ${secrets:shop/token}"', "from `source`", "The file's text.")),
       source: key(is.location, '"./app.conf"', "none", "A file on your computer to read `content` from."),
       mode: key(is.mode, '"755"', '`"644"`', "Its permissions."),
     },
@@ -267,9 +267,9 @@ export const sections = {
   cloud_init: {
     doc: "The NoCloud seed of a machine.",
     keys: {
-      user_data: withSecrets(key(is.textOf(65_536), String.raw`"#cloud-config\npackages: [nginx]"`, "none", "The user data.")),
+      user_data: withSecrets(key(is.textValue(65_536), String.raw`"#cloud-config\npackages: [nginx]"`, "none", "The user data.")),
       source: key(is.location, '"./user-data.yaml"', "none", "A file on your computer to read `user_data` from."),
-      network_config: key(is.textOf(16_384), '"version: 2"', "none", "The network configuration."),
+      network_config: key(is.textValue(16_384), '"version: 2"', "none", "The network configuration."),
     },
   },
 } satisfies Readonly<Record<string, Section>>;

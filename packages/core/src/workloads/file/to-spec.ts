@@ -1,9 +1,9 @@
 /** From a decoded file to the stored spec: this is where defaults are filled in. */
 import { unpacksByDefault } from "../spec/archives.ts";
-import { scheduleOf } from "../spec/cron.ts";
+import { normaliseSchedule } from "../spec/cron.ts";
 import { isPortable } from "../spec/lease.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { backupPolicyOf } from "./backup-section.ts";
+import { buildBackupPolicy } from "./backup-section.ts";
 import { machineKeys, type WorkloadFile } from "./schema.ts";
 
 type Artifact = NonNullable<Template["artifact"]>;
@@ -26,7 +26,7 @@ const defaults = {
 
 export const machineKeyIn = (file: WorkloadFile): string | undefined =>
   [...Object.keys(machineKeys), "cloud_init"].find((key) => key in file);
-export const kindOf = (file: WorkloadFile): Template["kind"] =>
+export const inferKind = (file: WorkloadFile): Template["kind"] =>
   file.kind ?? (machineKeyIn(file) === undefined ? (file.image === undefined ? "process" : "container") : "vm");
 
 export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
@@ -34,11 +34,11 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
   const type = file.type ?? (cron === undefined ? "service" : "job");
   // The key failure_domain stands for the label failure-domain, and so does this value.
   const by = file.spread?.replace(/^failure_domain$/, "failure-domain") ?? (strict ? "node" : undefined);
-  const template = templateOf(file, pinned, type === "job");
+  const template = buildTemplate(file, pinned, type === "job");
   return {
     type,
     replicas: file.replicas ?? 1,
-    ...(cron !== undefined && { schedule: scheduleOf(cron, file.time_zone) }),
+    ...(cron !== undefined && { schedule: normaliseSchedule(cron, file.time_zone) }),
     labels: file.labels ?? {},
     ...given({ tenant: file.tenant }),
     priority: file.priority ?? 50,
@@ -53,16 +53,16 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
     maxUnavailable: file.max_unavailable ?? 1,
     ...given({ onSecretChange: file.on_secret_change }),
     template: (file.unpack ?? unpacksByDefault(template)) ? { ...template, unpack: true } : template,
-    ...(file.backup && { backup: backupPolicyOf(file.backup) }),
+    ...(file.backup && { backup: buildBackupPolicy(file.backup) }),
   };
 }
 
 /** A required key is missing only from a file with errors, whose other keys are still checked. */
-function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Template {
+function buildTemplate(file: WorkloadFile, pinned: Pinned, isJob: boolean): Template {
   const { restart = {}, stop = {}, stay = false, files = [], mounts = [] } = file;
-  const volumes = (file.volumes ?? []).map(volumeOf);
+  const volumes = (file.volumes ?? []).map(buildVolume);
   const singleton = file.singleton ?? volumes.some(isPortable);
-  const kind = kindOf(file);
+  const kind = inferKind(file);
   const usual = defaults[kind];
   const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to, service }) => ({
     name,
@@ -85,8 +85,8 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
     files: files.map(({ path = "", content = "", mode = 0o644 }) => ({ path, content, mode })),
     volumes,
     mounts: mounts.map(({ source = "", path = "", read_only: readOnly = false }) => ({ source, path, readOnly })),
-    ...(file.health && { health: checkOf(file.health, ports, usual.startMs) }),
-    ...(file.readiness && { readiness: checkOf(file.readiness, ports, usual.startMs) }),
+    ...(file.health && { health: buildCheck(file.health, ports, usual.startMs) }),
+    ...(file.readiness && { readiness: buildCheck(file.readiness, ports, usual.startMs) }),
     restart: {
       when: restart.when ?? (isJob ? (restart.attempts === undefined ? "never" : "on-failure") : "always"),
       attempts: restart.attempts ?? (isJob ? 3 : null),
@@ -104,11 +104,11 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
     ...((file.uses ?? []).length > 0 && { uses: [...new Set(file.uses)] }),
     ...(file.dns === false && { dns: false }),
     ...(file.user !== undefined && { user: file.user }),
-    ...((kind === "vm" || machineKeyIn(file) !== undefined) && { vm: machineOf(file, pinned) }),
+    ...((kind === "vm" || machineKeyIn(file) !== undefined) && { vm: buildVm(file, pinned) }),
   };
 }
 
-function checkOf(
+function buildCheck(
   health: NonNullable<WorkloadFile["health"]>,
   ports: Template["ports"],
   graceMs: number,
@@ -126,7 +126,7 @@ function checkOf(
   };
 }
 
-const machineOf = (file: WorkloadFile, { kernel, initrd }: Pinned): NonNullable<Template["vm"]> => ({
+const buildVm = (file: WorkloadFile, { kernel, initrd }: Pinned): NonNullable<Template["vm"]> => ({
   engine: file.engine ?? "qemu",
   machine: file.machine ?? "q35",
   balloon: file.balloon ?? false,
@@ -138,7 +138,7 @@ const machineOf = (file: WorkloadFile, { kernel, initrd }: Pinned): NonNullable<
 const given = <T extends object>(fields: T) =>
   Object.fromEntries(Object.entries(fields).filter(([, field]) => field !== undefined)) as { [K in keyof T]?: NonNullable<T[K]> };
 
-function volumeOf(entry: NonNullable<WorkloadFile["volumes"]>[number]): Template["volumes"][number] {
+function buildVolume(entry: NonNullable<WorkloadFile["volumes"]>[number]): Template["volumes"][number] {
   const { name = "", path = "", size = 0, driver = "folder" } = entry;
   const asked = given({ everyMs: entry.replicate_every, maxLossMs: entry.max_loss, maxPauseMs: entry.max_pause });
   const replication = { everyMs: 300_000, maxPauseMs: 5_000, ...asked };

@@ -27,7 +27,7 @@ const converted = <A, B>(from: Schema.Codec<A, unknown>, to: Schema.Codec<B>, co
 
 export const oneOf = <const L extends readonly string[]>(schema: Schema.Literals<L>): Value<L[number]> =>
   value(schema, `one of ${schema.literals.join(", ")}`);
-export const textOf = (charsMax: number) => value(text(charsMax), `text of at most ${charsMax} characters`);
+export const textValue = (charsMax: number) => value(text(charsMax), `text of at most ${charsMax} characters`);
 export const names = (item: Schema.Codec<string>, max: number) => value(listOf(item, max), `a list of at most ${max} names`);
 
 export const name = value(Name, "1 to 40 lower-case letters, digits and inner hyphens, a letter first");
@@ -64,7 +64,7 @@ export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => ({
 
 /** The rules of the spec check it. */
 export const schedule: Value<string> = {
-  ...textOf(200),
+  ...textValue(200),
   rule: "a schedule of at most 200 characters",
   note: (written) =>
     /^(?:\S+\s+){5}\*$/.test(splitZone(String(written))[1].trim())

@@ -4,9 +4,9 @@
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
-import { levelsOf } from "../../fencing/levels/state.ts";
+import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";
-import { poolOf, rulesOf } from "../pool/state.ts";
+import { poolOf, poolRules } from "../pool/state.ts";
 import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
 import { placements, type PlacementRow } from "./state.ts";
@@ -22,9 +22,9 @@ export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (nod
     // An older agent stops every singleton.
     if (agent === undefined || (agent.report?.state.level ?? 0) < 6) return stop;
     if (type === "daemon" || isTiedToNode(template)) return "run";
-    const { whenCutOff = "auto" } = rulesOf(world, poolOf(world, agent.profile));
+    const { whenCutOff = "auto" } = poolRules(world, poolOf(world, agent.profile));
     if (whenCutOff !== "auto") return whenCutOff === "run" ? "run" : stop;
-    const levels = levelsOf(world, node);
+    const levels = effectiveFenceLevels(world, node);
     return stop !== undefined && levels.length > 0 && levels.every((level) => level.type !== "lease") ? "run" : stop;
   };
 }

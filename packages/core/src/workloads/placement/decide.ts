@@ -1,4 +1,4 @@
-import { agents, standingOf } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
@@ -42,7 +42,7 @@ export const isTiedByData = (world: World, row: PlacementRow): boolean =>
 
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
   const agent = world.get(agents, node)?.row;
-  return actor.name === node && agent?.incarnation === incarnation && standingOf(agent) === "active";
+  return actor.name === node && agent?.incarnation === incarnation && agentLifecycle(agent) === "active";
 }
 
 export function templateOf(world: World, { workload, revision }: PlacementRow) {

@@ -1,7 +1,7 @@
 /** What a fence waits for, and what an operator can do about it. It stands below `fencing`, because waiting instances give it as their reason. */
 import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
-import { levelsOf } from "../../fencing/levels/state.ts";
+import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolOf } from "../pool/state.ts";
@@ -21,13 +21,13 @@ export const Progress = Schema.Struct({
 });
 export type Progress = typeof Progress.Type;
 
-export function progressOf(world: World, node: string): Progress {
+export function describeFence(world: World, node: string): Progress {
   const row = world.get(fences, node)?.row;
   if (row === undefined || row.state === "closed") return byItself(null, closureTexts[row?.closed ?? "never"]);
   if (row.proof !== null) {
     if (hasLeft(world, node)) return byItself(null, `proven by ${row.proof.by}; the node has left`);
-    const canSwitch = levelsOf(world, node).some(({ type }) => type !== "lease");
-    const next = canSwitch ? { when: "to bring it back", command: `aether node power ${node} on` } : null;
+    const canCutPower = effectiveFenceLevels(world, node).some(({ type }) => type !== "lease");
+    const next = canCutPower ? { when: "to bring it back", command: `aether node power ${node} on` } : null;
     return { ...byItself("return", `proven by ${row.proof.by}; closes when it is back`), next };
   }
   if (row.state === "cancelled") return byPerson("statement", "cancelled by an operator", statement(node));
@@ -53,7 +53,7 @@ export function unprovenText(world: World, instance: string, node: string, incar
   // An instance that outlasts a proof needs no lease, and the proof was by the lease.
   const isCovered = row?.proof === null && row.state !== "closed" && row.incarnation === incarnation;
   const { status, next } = isCovered
-    ? progressOf(world, node)
+    ? describeFence(world, node)
     : strandedProgress(node, incarnation !== incarnationOf(world, node));
   return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
 }
@@ -78,7 +78,7 @@ const closureTexts = {
 
 function attempt(world: World, node: string, { state, trying }: FenceRow): Progress {
   if (state === "unproven")
-    return levelsOf(world, node).length === 0
+    return effectiveFenceLevels(world, node).length === 0
       ? byItself("statement", "the node has no fence level")
       : byItself("retry", "every level has failed; they are tried again");
   if (trying === null) return byItself("delay", "a level has failed; the next one starts");

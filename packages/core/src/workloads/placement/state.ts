@@ -32,12 +32,12 @@ export const endsByFence = ({ ended, workloadType, stay }: PlacementRow): boolea
 /** Of a placement that has not ended. `pending`: its node has not reported yet. `unhealthy`: it runs, and fails its check. */
 export const liveStates = ["pending", ...livePhases, "unhealthy"] as const;
 
-function stateOf({ report }: PlacementRow): string {
+function placementState({ report }: PlacementRow): string {
   if (report === null) return "pending";
   return report.state.phase === "running" && report.state.health === "unhealthy" ? "unhealthy" : report.state.phase;
 }
 
-export const boxKey = (node: string, incarnation: number): string => `${node}/${incarnation}`;
+export const hostKey = (node: string, incarnation: number): string => `${node}/${incarnation}`;
 
 type PlacementIndex =
   | "workload"
@@ -64,10 +64,10 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
     port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
     tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
-    movable: (row) => (endsByFence(row) ? [boxKey(row.node, row.incarnation)] : []),
-    singleton: (row) => (endsByFence(row) && row.singleton === true ? [boxKey(row.node, row.incarnation)] : []),
+    movable: (row) => (endsByFence(row) ? [hostKey(row.node, row.incarnation)] : []),
+    singleton: (row) => (endsByFence(row) && row.singleton === true ? [hostKey(row.node, row.incarnation)] : []),
     staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
-    state: (row) => (row.ended === null ? [stateOf(row)] : []),
+    state: (row) => (row.ended === null ? [placementState(row)] : []),
   },
   sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },
 };
@@ -84,7 +84,7 @@ export function isServing({ report, run }: PlacementRow): boolean {
 }
 
 /** It runs, and fails its readiness check. One that fails its health check is in the phase `restarting` at once. */
-export const isUnready = (row: PlacementRow): boolean => stateOf(row) === "unhealthy";
+export const isUnready = (row: PlacementRow): boolean => placementState(row) === "unhealthy";
 
 export function evolvePlacement(
   row: PlacementRow | undefined,

@@ -9,9 +9,9 @@ import type { World } from "../../kernel/world.ts";
 import { isActive, placements } from "../placement/state.ts";
 import { RemovePool, SetPool } from "./commands.ts";
 import { Pool } from "./events.ts";
-import { poolAmong, pools, rulesOf, selectingPools } from "./state.ts";
+import { poolAmong, pools, poolRules, selectingPools } from "./state.ts";
 import { workloads } from "../workload/state.ts";
-import { usageOf } from "../scheduler/ledger.ts";
+import { sumUsage } from "../scheduler/ledger.ts";
 import { Usage } from "../scheduler/shapes.ts";
 
 const Text = Schema.String;
@@ -44,7 +44,7 @@ export const poolRoutes = routeGroup("pools", "Sets of nodes, and the rules of t
     success: named("Pools", Schema.Struct({ index: Count, pools: Schema.Array(PoolSummary) })),
     read: (world, { index }) => ({
       index,
-      pools: Array.from(membersByPool(world), ([name, nodes]) => summaryOf(world, name, nodes)),
+      pools: Array.from(membersByPool(world), ([name, nodes]) => summarisePool(world, name, nodes)),
     }),
   }),
   get: route({
@@ -59,8 +59,8 @@ export const poolRoutes = routeGroup("pools", "Sets of nodes, and the rules of t
       const nodes = membersByPool(world).get(name);
       if (nodes === undefined) return reject("not_found", `there is no pool ${name}`, "see: aether pool list");
       return {
-        ...summaryOf(world, name, nodes),
-        members: nodes.map((node) => ({ name: node, reserved: usageOf(world, "node", [node]) })),
+        ...summarisePool(world, name, nodes),
+        members: nodes.map((node) => ({ name: node, reserved: sumUsage(world, "node", [node]) })),
       };
     },
   }),
@@ -73,7 +73,7 @@ export const poolRoutes = routeGroup("pools", "Sets of nodes, and the rules of t
     description: "It changes nothing. Removing a pool has the impact of an empty selector.",
     payload: Schema.Struct({ selector: Labels }),
     success: PoolImpact,
-    read: (world, { params, payload }) => impactOf(world, params.name, payload.selector),
+    read: (world, { params, payload }) => estimateImpact(world, params.name, payload.selector),
   }),
   set: route({
     ...one,
@@ -102,16 +102,16 @@ function membersByPool(world: World): ReadonlyMap<string, readonly string[]> {
   return new Map(names.toSorted().map((name) => [name, members.get(name)?.map(({ id }) => id) ?? []]));
 }
 
-const summaryOf = (world: World, name: string, nodes: readonly string[]): PoolSummary => ({
+const summarisePool = (world: World, name: string, nodes: readonly string[]): PoolSummary => ({
   name,
   version: world.get(pools, name)?.version ?? 0,
-  rules: rulesOf(world, name),
+  rules: poolRules(world, name),
   nodes: nodes.length,
-  reserved: usageOf(world, "node", nodes),
+  reserved: sumUsage(world, "node", nodes),
 });
 
 /** Jobs finish where they are. */
-function impactOf(world: World, name: string, selector: Pool["selector"]): PoolImpact {
+function estimateImpact(world: World, name: string, selector: Pool["selector"]): PoolImpact {
   const before = selectingPools(world);
   const changed = Object.keys(selector).length === 0 ? [] : [{ id: name, row: { selector } }];
   const after = [...before.filter(({ id }) => id < name), ...changed, ...before.filter(({ id }) => id > name)];

@@ -22,7 +22,7 @@ export const pools: Table<Pool, "has"> = {
 export const evolvePool = (_row: Pool | undefined, event: PoolEvent): Pool | undefined =>
   event.type === "PoolSet" ? event.pool : undefined;
 
-export const rulesOf = (world: World, name: string): Pool => world.get(pools, name)?.row ?? defaultPool;
+export const poolRules = (world: World, name: string): Pool => world.get(pools, name)?.row ?? defaultPool;
 
 export const hasLabels = (labels: Profile["labels"], wanted: Profile["labels"]): boolean =>
   Object.keys(wanted).every((key) => labels[key] === wanted[key]);

@@ -1,11 +1,11 @@
 /** Simulates the auctions that moves would cause, and keeps those that gain enough (docs/guides/workloads/pools-and-tenants.md). */
 import type { Bid } from "../auction/events.ts";
 import { bidOrder } from "../auction/rank.ts";
-import { scoreOf } from "../bid/score.ts";
+import { computeScore } from "../bid/score.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, placements } from "../placement/state.ts";
-import { rulesOf } from "../pool/state.ts";
-import { Bidders, bidOf, type Bidder } from "../scheduler/bidders.ts";
+import { poolRules } from "../pool/state.ts";
+import { Bidders, buildBid, type Bidder } from "../scheduler/bidders.ts";
 import { Ledger } from "../scheduler/ledger.ts";
 import { mayOverlap } from "../scheduler/plan.ts";
 import { Spread } from "../scheduler/spread.ts";
@@ -85,19 +85,19 @@ class Simulation {
 
   #winner({ placement, workload, needs }: Movable, spread: Spread): Bid | undefined {
     const [{ node, reservation, ports = [] }, { spec }] = [placement.row, workload.row];
-    const [rules, order] = [rulesOf(this.#world, spec.constraints.pool), bidOrder(workload.id)];
+    const [rules, order] = [poolRules(this.#world, spec.constraints.pool), bidOrder(workload.id)];
     let best: Bid | undefined;
     for (const name of this.#nodes) {
       const bidder = this.bidders.admit(name, spec.constraints, needs);
       if (name === node || "reason" in bidder || ports.some((port) => this.#ledger.isPortTaken(name, port))) continue;
       const siblings = spread.countAt(bidder);
-      const score = scoreOf(
+      const score = computeScore(
         reservation,
         { offer: bidder.offer, reserved: bidder.account.reserved, limits: bidder.profile.limits },
         rules,
       );
       if (typeof score !== "number" || (siblings > 0 && spec.spread?.strict === true)) continue;
-      const bid = bidOf(bidder, score, siblings);
+      const bid = buildBid(bidder, score, siblings);
       if (best === undefined || order(bid, best) < 0) best = bid;
     }
     return best;

@@ -1,15 +1,15 @@
 /** Which instances a plan examines: the movable ones of the fullest nodes, as many as its limits allow. */
 import { isBidAnswer } from "../bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
-import { scoreOf } from "../bid/score.ts";
+import { computeScore } from "../bid/score.ts";
 import type { World } from "../../kernel/world.ts";
 import { isMovable } from "../placement/decide.ts";
 import { placements, type Placement } from "../placement/state.ts";
-import { rulesOf } from "../pool/state.ts";
+import { poolRules } from "../pool/state.ts";
 import type { Bidder } from "../scheduler/bidders.ts";
-import { candidateOf } from "../scheduler/eligibility.ts";
+import { findCandidate } from "../scheduler/eligibility.ts";
 import { isReady, type Workload } from "../scheduler/instances.ts";
-import { accountOf } from "../scheduler/ledger.ts";
+import { sumAccount } from "../scheduler/ledger.ts";
 import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 
@@ -65,10 +65,10 @@ export function ownBid(
   { offer, account, profile, pool }: Pick<Bidder, "offer" | "account" | "profile" | "pool">,
   held: Reservation = noReservation,
 ): number | null {
-  const score = scoreOf(
+  const score = computeScore(
     held,
     { offer, reserved: plus(account.reserved, held, -1), limits: profile.limits },
-    rulesOf(world, pool),
+    poolRules(world, pool),
   );
   if (typeof score === "number") return score;
   return score.reason.endsWith("-unknown") ? null : 0;
@@ -76,9 +76,9 @@ export function ownBid(
 
 function fullestFirst(world: World, answers: Answers): readonly string[] {
   const nodes = Object.entries(answers).flatMap(([name, answer]) => {
-    const node = candidateOf(world, name);
+    const node = findCandidate(world, name);
     if (node === undefined || !isBidAnswer(answer)) return [];
-    const bid = ownBid(world, { ...node, offer: answer.offer, account: accountOf(world, "node", name) });
+    const bid = ownBid(world, { ...node, offer: answer.offer, account: sumAccount(world, "node", name) });
     return bid === null ? [] : { name, bid };
   });
   return nodes.toSorted((a, b) => a.bid - b.bid || (a.name < b.name ? -1 : 1)).map(({ name }) => name);

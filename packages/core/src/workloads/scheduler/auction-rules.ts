@@ -1,12 +1,12 @@
 /** Decides a batch of auctions. It takes only the answers from the command: who needs a node and who has room come from the rows. */
 import { DecideAuctions, type Lot, type Outcome, type Selection } from "../auction/commands.ts";
 import { AuctionClosed } from "../auction/events.ts";
-import { isNews, isUnheard, Tallies } from "../auction/reasons.ts";
+import { hasNewReason, isUnheard, Tallies } from "../auction/reasons.ts";
 import { auctions, knownReasons } from "../auction/state.ts";
 import { workloads } from "../workload/state.ts";
 import { WorkloadAuction } from "./auction.ts";
 import { Batch } from "./batch.ts";
-import { planOf } from "./plan.ts";
+import { planWorkload } from "./plan.ts";
 
 export const auctionRules = [
   DecideAuctions.decidedBy((world, command, { at, bits }) => {
@@ -28,29 +28,29 @@ export const auctionRules = [
 function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "decided" | "undecided" | "cut" {
   const workload = batch.world.get(workloads, lot.workload);
   if (workload?.version !== lot.version) return "undecided";
-  const { instances, vacancies } = planOf(batch.world, workload, now);
+  const { instances, vacancies } = planWorkload(batch.world, workload, now);
   const auction = new WorkloadAuction(batch, workload, instances, selection);
   const [tallies, counted, hopeless] = [new Tallies(), new Set<string | undefined>(), new Set<string>()];
   const firstAuction = batch.n;
   let asked = 0;
-  for (const vacancy of vacancies) {
+  for (const pending of vacancies) {
     if (batch.isFull && batch.n > firstAuction) return "cut";
     if (batch.isFull && counted.size > 0) break;
     // Vacancies that are alike fail alike.
-    const likeness = [vacancy.node, vacancy.replaces?.row.node, ...vacancy.avoid, ...vacancy.needs].join();
-    const failure = hopeless.has(likeness) ? null : auction.place(vacancy);
+    const likeness = [pending.node, pending.replaces?.row.node, ...pending.avoid, ...pending.needs].join();
+    const failure = hopeless.has(likeness) ? null : auction.place(pending);
     if (failure === null) continue;
-    const preemption = auction.preempt(vacancy, failure, !lot.patient || !failure.others.some(isUnheard));
+    const preemption = auction.preempt(pending, failure, !lot.patient || !failure.others.some(isUnheard));
     if (preemption === null) hopeless.add(likeness);
     else tallies.add(preemption, 0);
-    if (counted.has(vacancy.node)) continue;
-    counted.add(vacancy.node);
+    if (counted.has(pending.node)) continue;
+    counted.add(pending.node);
     asked += failure.asked;
     for (const tally of failure.others) tallies.add(tally, tally.nodes);
   }
   const [before, reasons] = [batch.world.get(auctions, workload.id)?.row, tallies.list()];
   if (lot.patient && reasons.some(isUnheard)) return "undecided";
   if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
-  if (counted.size > 0 && isNews(before && knownReasons(before), reasons)) auction.recordFailure(asked, reasons);
+  if (counted.size > 0 && hasNewReason(before && knownReasons(before), reasons)) auction.recordFailure(asked, reasons);
   return "decided";
 }

@@ -4,28 +4,28 @@ import { AuctionFailed, AuctionWon, type Bid, type Tally } from "../auction/even
 import { bidOrder, keepBest } from "../auction/rank.ts";
 import { Tallies, type Reason } from "../auction/reasons.ts";
 import { bidVersion, plus, type Reservation } from "../bid/protocol.ts";
-import { scoreOf } from "../bid/score.ts";
+import { computeScore } from "../bid/score.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { cutOffChooser } from "../placement/cut-off.ts";
 import { PlacementMade } from "../placement/events.ts";
 import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
-import { rulesOf } from "../pool/state.ts";
+import { poolRules } from "../pool/state.ts";
 import { tenants } from "../tenant/state.ts";
 import { needsIn } from "../secret/needs.ts";
 import { isSingleton } from "../spec/lease.ts";
-import { levelOfTemplate } from "../spec/level.ts";
+import { templateFeatureLevel } from "../spec/feature-level.ts";
 import { portKey } from "../spec/needs.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import type { Batch } from "./batch.ts";
-import { bidOf, type Bidder, type Field } from "./bidders.ts";
-import { presenceOf } from "./eligibility.ts";
+import { buildBid, type Bidder, type Field } from "./bidders.ts";
+import { placementPresence } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
-import { charged, quotaExcess, reservationOf } from "./ledger.ts";
+import { charged, quotaExcess, computeReservation } from "./ledger.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
-import type { Vacancy } from "./vacancy.ts";
+import type { PendingInstance } from "./pending-instance.ts";
 import { claimEvents, volumeDemand, type Claimant } from "./volume-claims.ts";
 
 /** `bidders` are those that lacked only room. */
@@ -51,8 +51,8 @@ export class WorkloadAuction {
   constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
     const { spec } = workload.row;
     [this.#batch, this.#workload, this.#spec] = [batch, workload, spec];
-    this.#rules = rulesOf(batch.world, spec.constraints.pool);
-    this.#reservation = reservationOf(spec.template);
+    this.#rules = poolRules(batch.world, spec.constraints.pool);
+    this.#reservation = computeReservation(spec.template);
     this.#needs = needsIn(batch.world, spec, workload.id);
     this.#ports = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
     this.#spread = new Spread(
@@ -68,31 +68,31 @@ export class WorkloadAuction {
   }
 
   /** Null when it is placed. */
-  place(vacancy: Vacancy): Failure | null {
-    const [demand, charge] = [this.#demandOf(vacancy, "node"), this.#demandOf(vacancy, "tenant")];
-    const excess = this.#quotaExcess(vacancy, charge);
+  place(pending: PendingInstance): Failure | null {
+    const [demand, charge] = [this.#demandOf(pending, "node"), this.#demandOf(pending, "tenant")];
+    const excess = this.#quotaExcess(pending, charge);
     if (excess !== null) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
-    const { node, needs, replaces } = vacancy;
+    const { node, needs, replaces } = pending;
     const selection = node === undefined ? this.#selection : { nodes: [node], others: [] };
     const field = node === undefined && needs.length === 0 ? this.#field : this.#fieldOf(selection, [...this.#needs, ...needs]);
     this.#spread.add(replaces?.row.node, -1);
-    const { bids, short, others } = this.#score(field, vacancy, demand);
+    const { bids, short, others } = this.#score(field, pending, demand);
     const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
     this.#spread.add(winner?.name ?? replaces?.row.node);
     if (winner === undefined) return { asked: field.asked, bidders: short, others };
-    const placement = placementId(this.#workload.id, vacancy.slot, this.#batch.bits);
+    const placement = placementId(this.#workload.id, pending.slot, this.#batch.bits);
     const record = this.#record(field.asked, others);
     this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
-    this.#award(placement, record.n, vacancy, winner);
+    this.#award(placement, record.n, pending, winner);
     this.#reserve(winner.name, demand, charge);
     return null;
   }
 
   /** Orders less important instances to stop, and holds their room against the rest of the batch. Null when that does not help. */
-  preempt(vacancy: Vacancy, { bidders }: Failure, mayEvict: boolean): Reason | null {
+  preempt(pending: PendingInstance, { bidders }: Failure, mayEvict: boolean): Reason | null {
     if (!this.#rules.preemption) return null;
     const { world, stopped } = this.#batch;
-    const reservation = this.#demandOf(vacancy, "node");
+    const reservation = this.#demandOf(pending, "node");
     for (const { account } of bidders) this.#batch.effort += account.instances;
     const eviction = cheapestEviction(world, bidders, {
       reservation,
@@ -124,16 +124,16 @@ export class WorkloadAuction {
     return { asked: nodes.length, bidders, others: tallies.list() };
   }
 
-  #score({ bidders, others }: Field, vacancy: Vacancy, demand: Reservation) {
+  #score({ bidders, others }: Field, pending: PendingInstance, demand: Reservation) {
     const [bids, short, tallies] = [new Array<Bid>(), new Array<Bidder>(), new Tallies(others)];
     let valid = 0;
     for (const bidder of bidders) {
       const { name, offer, account, profile } = bidder;
       const siblings = this.#spread.countAt(bidder);
-      const bar = this.#barOf(name, siblings, vacancy);
-      const score = bar ?? scoreOf(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
+      const bar = this.#barOf(name, siblings, pending);
+      const score = bar ?? computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
       if (typeof score === "number") {
-        keepBest(bids, bidOf(bidder, score, siblings), this.#order);
+        keepBest(bids, buildBid(bidder, score, siblings), this.#order);
         valid += 1;
       } else {
         tallies.add(score);
@@ -145,7 +145,7 @@ export class WorkloadAuction {
     return { bids, short, others: tallies.list() };
   }
 
-  #barOf(node: string, siblings: number, { avoid }: Vacancy): Reason | null {
+  #barOf(node: string, siblings: number, { avoid }: PendingInstance): Reason | null {
     if (avoid.includes(node)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
     for (const port of this.#ports) {
@@ -155,22 +155,22 @@ export class WorkloadAuction {
     return null;
   }
 
-  #claimantOf = ({ slot }: Vacancy): Claimant => ({ workload: this.#workload.id, slot, spec: this.#spec });
+  #claimantOf = ({ slot }: PendingInstance): Claimant => ({ workload: this.#workload.id, slot, spec: this.#spec });
 
-  #demandOf(vacancy: Vacancy, of: "node" | "tenant"): Reservation {
-    const diskBytes = volumeDemand(this.#batch.world, this.#claimantOf(vacancy), of);
+  #demandOf(pending: PendingInstance, of: "node" | "tenant"): Reservation {
+    const diskBytes = volumeDemand(this.#batch.world, this.#claimantOf(pending), of);
     return diskBytes === 0 ? this.#reservation : plus(this.#reservation, { diskBytes });
   }
 
   /** The placement that the winning entry orders to stop. */
-  #lostOf({ replaces }: Vacancy): Placement | undefined {
-    return replaces !== undefined && presenceOf(this.#batch.world, replaces.row) !== "present" ? replaces : undefined;
+  #lostOf({ replaces }: PendingInstance): Placement | undefined {
+    return replaces !== undefined && placementPresence(this.#batch.world, replaces.row) !== "present" ? replaces : undefined;
   }
 
-  #quotaExcess(vacancy: Vacancy, demand: Reservation): Reason | null {
+  #quotaExcess(pending: PendingInstance, demand: Reservation): Reason | null {
     const { tenant } = this.#spec;
     if (tenant === undefined) return null;
-    const [held, lost] = [charged(this.#batch.ledger.account("tenant", tenant), demand), this.#lostOf(vacancy)];
+    const [held, lost] = [charged(this.#batch.ledger.account("tenant", tenant), demand), this.#lostOf(pending)];
     return quotaExcess(this.#batch.world, tenant, lost === undefined ? held : charged(held, lost.row.reservation, -1));
   }
 
@@ -185,16 +185,16 @@ export class WorkloadAuction {
     };
   }
 
-  #award(id: string, n: number, vacancy: Vacancy, { name: node, incarnation }: Bidder): void {
-    const [{ revision, run, dueAt }, { serial, refusals }, { tenant, type }] = [this.#workload.row, vacancy, this.#spec];
+  #award(id: string, n: number, pending: PendingInstance, { name: node, incarnation }: Bidder): void {
+    const [{ revision, run, dueAt }, { serial, refusals }, { tenant, type }] = [this.#workload.row, pending, this.#spec];
     const vlan = tenant === undefined ? null : (this.#batch.world.get(tenants, tenant)?.row.vlan ?? null);
     const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
     // An older member would not tell the node that the job needs its lease.
     const singleton =
       (theCluster(this.#batch.world)?.row.featureLevel ?? 1) < 6 ? this.#spec.template.singleton : isSingleton(this.#spec);
-    const [lost, whenCutOff] = [this.#lostOf(vacancy), this.#whenCutOff(node)];
+    const [lost, whenCutOff] = [this.#lostOf(pending), this.#whenCutOff(node)];
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
-    for (const event of claimEvents(this.#batch.world, this.#claimantOf(vacancy), node)) this.#batch.add(event);
+    for (const event of claimEvents(this.#batch.world, this.#claimantOf(pending), node)) this.#batch.add(event);
     this.#batch.add(
       PlacementMade.of(id, {
         node,
@@ -211,7 +211,7 @@ export class WorkloadAuction {
         ...(singleton && { singleton }),
         ...(whenCutOff !== undefined && { whenCutOff }),
         ...(this.#spec.template.stay === true && { stay: true }),
-        ...(levelOfTemplate(this.#spec.template) > 3 && { level: levelOfTemplate(this.#spec.template) }),
+        ...(templateFeatureLevel(this.#spec.template) > 3 && { level: templateFeatureLevel(this.#spec.template) }),
         ...(refusals > 0 && { refusals }),
         ...(dueAt !== null && { dueAt }),
         ...(tenant !== undefined && { tenant }),

@@ -6,7 +6,7 @@ import { isBidAnswer } from "../bid/answer.ts";
 import type { BidAnswer } from "../bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Constraints } from "../spec/spec.ts";
-import { candidateOf, ineligibility, type Candidate } from "./eligibility.ts";
+import { findCandidate, ineligibility, type Candidate } from "./eligibility.ts";
 import type { Account, Ledger } from "./ledger.ts";
 
 export interface Bidder extends Candidate, Pick<BidAnswer, "offer" | "lacks"> {
@@ -27,7 +27,7 @@ export class Bidders {
   readonly #heard = new Map<string, Bidder | Reason>();
 
   constructor(world: World, ledger: Ledger, answers: Readonly<Record<string, unknown>>) {
-    for (const [name, answer] of Object.entries(answers)) this.#heard.set(name, bidderOf(world, ledger, name, answer));
+    for (const [name, answer] of Object.entries(answers)) this.#heard.set(name, parseBidder(world, ledger, name, answer));
   }
 
   /** The node, or why it cannot run such a workload whatever room it has. */
@@ -42,15 +42,15 @@ export class Bidders {
   }
 }
 
-export function bidOf({ name, offer, neighbours }: Bidder, score: number, siblings: number): Bid {
+export function buildBid({ name, offer, neighbours }: Bidder, score: number, siblings: number): Bid {
   const around = neighbours.reduce((sum, { instances }) => sum + instances, 0);
   return [name, score, siblings, known(offer.thermalMargin), around, known(offer.wear)];
 }
 
 const known = (reading: number | "unknown"): number | null => (reading === "unknown" ? null : reading);
 
-function bidderOf(world: World, ledger: Ledger, name: string, answer: unknown): Bidder | Reason {
-  const candidate = candidateOf(world, name);
+function parseBidder(world: World, ledger: Ledger, name: string, answer: unknown): Bidder | Reason {
+  const candidate = findCandidate(world, name);
   if (candidate === undefined) return { reason: "duty" };
   if (!isBidAnswer(answer)) return { reason: answer === null ? "late" : "invalid" };
   const neighbours = baysAround(candidate).flatMap((bay) =>

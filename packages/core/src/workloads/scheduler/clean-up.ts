@@ -8,7 +8,7 @@ import { endsByFence, type Placement } from "../placement/state.ts";
 import { VolumeDeletionOrdered, VolumeReleased } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { WorkloadPurged, WorkloadPurgeOrdered, WorkloadRetained, WorkloadRevisionsDropped } from "../workload/events.ts";
-import { candidateOf, presenceOf } from "./eligibility.ts";
+import { findCandidate, placementPresence } from "./eligibility.ts";
 import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "./instances.ts";
 
@@ -23,7 +23,7 @@ export function cleanUp(
 ): readonly DomainEvent[] {
   const isPurged = row.wanted === "purged";
   const live = instances.flatMap(({ placements }) => placements.filter((each) => each.row.ended === null));
-  const events: DomainEvent[] = live.flatMap((each) => endOf(world, each) ?? []);
+  const events: DomainEvent[] = live.flatMap((each) => planPlacementEnd(world, each) ?? []);
   for (const { inSpec, placements } of instances) {
     const ended = placements.filter((each) => each.row.ended !== null);
     const kept = inSpec && !isPurged ? [...ended.slice(0, endedKept), homePlacement(row.spec, ended)] : [];
@@ -38,7 +38,7 @@ export function cleanUp(
   const data = world.by(volumes, "workload", id);
   for (const volume of data) {
     if (volume.row.wanted === "kept" && isPurged && live.length === 0) events.push(VolumeDeletionOrdered.of(volume.id, {}));
-    if (volume.row.wanted === "deleted" && candidateOf(world, volume.row.node) === undefined)
+    if (volume.row.wanted === "deleted" && findCandidate(world, volume.row.node) === undefined)
       events.push(VolumeReleased.of(volume.id, {}));
   }
   if (row.purgeAt !== null && row.purgeAt <= now)
@@ -48,14 +48,14 @@ export function cleanUp(
 }
 
 /** Without a receipt. Giving up a box does not prove that its singletons have ended. */
-function endOf(world: World, { id, row }: Placement): DomainEvent | null {
+function planPlacementEnd(world: World, { id, row }: Placement): DomainEvent | null {
   const isProvenOver = isProvenFor(world, row.node, row.incarnation, row.whenCutOff === "run" || row.stay);
   if (endsByFence(row) && isProvenOver) {
     // The end of a lease ends only singletons. The others are given up, and may run until their node hears of that.
     const hasEnded = row.singleton === true || world.get(fences, row.node)?.row.proof?.by !== "lease";
     return (hasEnded ? PlacementFenced : PlacementAbandoned).of(id, {});
   }
-  if (presenceOf(world, row) !== "gone") return null;
+  if (placementPresence(world, row) !== "gone") return null;
   const agent = world.get(agents, row.node)?.row;
   const isOver = (agent?.incarnation === row.incarnation && agent.vacated) || isProvenOver;
   return isOver || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;

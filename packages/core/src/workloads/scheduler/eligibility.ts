@@ -1,5 +1,5 @@
 /** What the rows say of a node: whether it may take a workload, and what has become of its placements. */
-import { agents, isGone, standingOf, type AgentRow } from "../../cluster/agent/state.ts";
+import { agents, isGone, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { nodeClasses } from "../../metal/objects/state.ts";
 import { isFencedOff, isProven } from "../../fencing/fence/state.ts";
 import type { World } from "../../kernel/world.ts";
@@ -17,9 +17,9 @@ export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
 }
 
 /** Undefined unless the node is an agent of this cluster now. */
-export function candidateOf(world: World, name: string): Candidate | undefined {
+export function findCandidate(world: World, name: string): Candidate | undefined {
   const row = world.get(agents, name)?.row;
-  if (row === undefined || standingOf(row) !== "active") return undefined;
+  if (row === undefined || agentLifecycle(row) !== "active") return undefined;
   const { profile, incarnation, duty, contact } = row;
   const silent = contact === "reachable" && !isFencedOff(world, name) ? null : "contact";
   const isIdle = world.get(nodeClasses, profile.class)?.row.runsWorkloads === false;
@@ -41,7 +41,7 @@ export function mismatch(
 export const ineligibility = (node: Candidate, wanted: Constraints): string | null => mismatch(node, wanted) ?? node.unavailable;
 
 /** `lost`: nothing is heard of the placement, and it may still run. `gone`: an operator has given up its box, which holds no lease. */
-export function presenceOf(world: World, { node, incarnation }: PlacementRow): "present" | "lost" | "gone" {
+export function placementPresence(world: World, { node, incarnation }: PlacementRow): "present" | "lost" | "gone" {
   const row = world.get(agents, node)?.row;
   if (row === undefined) return "gone";
   if (row.incarnation !== incarnation) return row.handover === null ? "gone" : "lost";

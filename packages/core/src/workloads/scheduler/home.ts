@@ -3,17 +3,17 @@ import { fences, isProven } from "../../fencing/fence/state.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Placement } from "../placement/state.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
-import { candidateOf, presenceOf } from "./eligibility.ts";
+import { findCandidate, placementPresence } from "./eligibility.ts";
 
 /** Among an instance's placements, newest first. The newest such one that has ended is kept on record. */
 export const homePlacement = ({ template }: WorkloadSpec, placements: readonly Placement[]): Placement | undefined =>
   template.stay === true ? placements.find(({ row }) => row.ended !== "refused") : undefined;
 
 /** Undefined when any node may take it: it has never run, or an operator has given its node up or named others. */
-export function homeOf(world: World, spec: WorkloadSpec, placements: readonly Placement[]): string | undefined {
+export function findHomeNode(world: World, spec: WorkloadSpec, placements: readonly Placement[]): string | undefined {
   const [row, { nodes }] = [homePlacement(spec, placements)?.row, spec.constraints];
   if (row === undefined || row.ended === "fenced" || (nodes.length > 0 && !nodes.includes(row.node))) return undefined;
-  return candidateOf(world, row.node) === undefined && presenceOf(world, row) === "gone" ? undefined : row.node;
+  return findCandidate(world, row.node) === undefined && placementPresence(world, row) === "gone" ? undefined : row.node;
 }
 
 /** The end of a lease proves nothing of an instance that needs none. */

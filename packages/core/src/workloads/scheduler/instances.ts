@@ -5,7 +5,7 @@ import { isActive, isServing, placements, type Placement } from "../placement/st
 import { runsOnce } from "../spec/lease.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import type { WorkloadRow } from "../workload/state.ts";
-import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
+import { findCandidate, mismatch, placementPresence } from "./eligibility.ts";
 
 export type Workload = Stored<WorkloadRow>;
 
@@ -22,7 +22,7 @@ export interface Instance {
 }
 
 /** Those of the spec in order, then those that only have placements. */
-export function instancesOf(world: World, { id, row }: Workload): readonly Instance[] {
+export function listInstances(world: World, { id, row }: Workload): readonly Instance[] {
   const bySlot = Map.groupBy(world.by(placements, "workload", id), (placement) => placement.row.slot);
   const slots = new Set(
     row.spec.type === "daemon"
@@ -37,7 +37,7 @@ export function instancesOf(world: World, { id, row }: Workload): readonly Insta
 }
 
 export const isReady = (world: World, { row }: Placement): boolean =>
-  isActive(row) && isServing(row) && presenceOf(world, row) === "present";
+  isActive(row) && isServing(row) && placementPresence(world, row) === "present";
 
 export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
   type === "daemon" || template.singleton || template.stay === true || template.volumes.length > 0;
@@ -61,7 +61,7 @@ function daemonSlots(
   bySlot: ReadonlyMap<string, readonly Placement[]>,
 ): readonly string[] {
   return world.by(agents, "standing", "active").flatMap(({ id }) => {
-    const node = candidateOf(world, id);
+    const node = findCandidate(world, id);
     if (node === undefined || mismatch(node, constraints) !== null) return [];
     if (node.unavailable === null) return id;
     if (node.unavailable === "contact") return bySlot.has(id) ? id : [];

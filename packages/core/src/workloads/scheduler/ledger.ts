@@ -18,20 +18,20 @@ export interface Account {
   instances: number;
 }
 
-export function reservationOf(template: Template): Reservation {
+export function computeReservation(template: Template): Reservation {
   const { cpuMillis, memoryBytes, diskBytes } = template.resources;
   const balloonBytes = template.vm?.balloon === true ? memoryBytes : 0;
   return { cpuMillis, memoryBytes, diskBytes, balloonBytes, units: Math.ceil(jsonBytes(template) / unitBytes) };
 }
 
-export const accountOf = (world: World, index: "node" | "tenant", key: string): Account => ({
+export const sumAccount = (world: World, index: "node" | "tenant", key: string): Account => ({
   reserved: plus(plus(noReservation, world.sumBy(placements, index, key)), world.sumBy(volumes, index, key)),
   instances: world.countBy(placements, index, key),
 });
 
 /** The sum of these accounts, for readers. */
-export function usageOf(world: World, index: "node" | "tenant", keys: readonly string[]): Usage {
-  const accounts = keys.map((key) => accountOf(world, index, key));
+export function sumUsage(world: World, index: "node" | "tenant", keys: readonly string[]): Usage {
+  const accounts = keys.map((key) => sumAccount(world, index, key));
   const { cpuMillis, memoryBytes, diskBytes } = accounts.reduce((sum, { reserved }) => plus(sum, reserved), noReservation);
   return { cpuMillis, memoryBytes, diskBytes, instances: accounts.reduce((sum, { instances }) => sum + instances, 0) };
 }
@@ -69,7 +69,7 @@ export class Ledger {
   /** Always the same object, so whoever holds it sees later charges. */
   account(index: "node" | "tenant", key: string): Account {
     let account = this.#accounts[index].get(key);
-    if (account === undefined) this.#accounts[index].set(key, (account = accountOf(this.#world, index, key)));
+    if (account === undefined) this.#accounts[index].set(key, (account = sumAccount(this.#world, index, key)));
     return account;
   }
 

@@ -15,11 +15,11 @@ type Owner = Stored<ServiceRow>;
 const serviceNamed = (world: World, name: string): Owner | undefined => world.get(services, name);
 
 /** A release that has outlived its service is an ordinary workload. */
-export const ownerOf = (world: World, { row: { spec } }: Workload): Owner | undefined =>
+export const findOwningService = (world: World, { row: { spec } }: Workload): Owner | undefined =>
   spec.service === undefined ? undefined : serviceNamed(world, spec.service);
 
 /** A job that has left its blueprint, or outlived its application, is an ordinary workload. */
-function applicationOf(world: World, { row: { spec, wanted } }: Workload): Owner | undefined {
+function findOwningApplication(world: World, { row: { spec, wanted } }: Workload): Owner | undefined {
   if (spec.application === undefined || isRemoved(wanted)) return undefined;
   const [owner] = world.by(services, "application", spec.application);
   return owner?.row.tenant === (spec.tenant ?? null) ? owner : undefined;
@@ -27,13 +27,13 @@ function applicationOf(world: World, { row: { spec, wanted } }: Workload): Owner
 
 /** The service would undo any other command at once. */
 export function ownerRefusal(world: World, workload: Workload, command: string): Rejection | null {
-  if (command === RemoveWorkload.type && applicationOf(world, workload) !== undefined)
+  if (command === RemoveWorkload.type && findOwningApplication(world, workload) !== undefined)
     return reject(
       "conflict",
       `job ${workload.id} belongs to the application ${workload.row.spec.application}`,
       `take it out of the blueprint, then: aether deploy FILE; to pause it: aether workload stop ${workload.id}`,
     );
-  const owner = ownerOf(world, workload);
+  const owner = findOwningService(world, workload);
   const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
   if (owner === undefined || isHarmless) return null;
   const hint = `use: aether app scale ${owner.id} --instances N, aether app rollback ${owner.id}, or aether app remove ${owner.id}`;
@@ -47,7 +47,8 @@ export function claimRefusal(world: World, actor: Identity, id: string, spec: Wo
   if ((spec.application ?? spec.before) !== undefined)
     return reject("invalid", "only a deployment makes a job of an application", "leave application and before out of the spec");
   const workload = world.get(workloads, id);
-  const owner = (workload && (ownerOf(world, workload) ?? applicationOf(world, workload))) ?? serviceNamed(world, id);
+  const owner =
+    (workload && (findOwningService(world, workload) ?? findOwningApplication(world, workload))) ?? serviceNamed(world, id);
   if (owner === undefined) return null;
   if (!sees(actor, owner.row.tenant)) return reject("conflict", `the name ${id} is taken`, "choose another with --name");
   return reject(

@@ -15,13 +15,13 @@ import { isShared, stemsOf } from "../spec/storage.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { cleanUp } from "./clean-up.ts";
-import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
-import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
-import { accountOf, charged, quotaExcess } from "./ledger.ts";
-import { ownerOf } from "./owned.ts";
-import { rivalOf } from "./volume-rival.ts";
+import { findCandidate, mismatch, placementPresence } from "./eligibility.ts";
+import { listInstances, isReady, type Instance, type Workload } from "./instances.ts";
+import { sumAccount, charged, quotaExcess } from "./ledger.ts";
+import { findOwningService } from "./owned.ts";
+import { findRival } from "./volume-rival.ts";
 import { advanceRun } from "./runs.ts";
-import { vacancyOf, type Obstacle, type Vacancy } from "./vacancy.ts";
+import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
 
 export interface Plan {
   readonly instances: readonly Instance[];
@@ -29,7 +29,7 @@ export interface Plan {
   readonly events: readonly DomainEvent[];
   /** Orders for instances that have traffic. Their service takes them out of its routing, and writes each when it is drained. */
   readonly afterDrain: readonly DomainEvent[];
-  readonly vacancies: readonly Vacancy[];
+  readonly vacancies: readonly PendingInstance[];
   /** One for each instance that needs a node and cannot be auctioned. */
   readonly obstacles: readonly Obstacle[];
   /** When an update may go on, although nothing has happened. */
@@ -50,8 +50,8 @@ const unsettled: Obstacle = {
   detail: "no agent has joined, or not all have reported since a recovery; see aether cluster status",
 };
 
-export function planOf(world: World, workload: Workload, now: number): Plan {
-  const instances = instancesOf(world, workload);
+export function planWorkload(world: World, workload: Workload, now: number): Plan {
+  const instances = listInstances(world, workload);
   const planner = new Planner(world, workload, instances, now);
   for (const instance of instances) planner.steer(instance);
   const { events, vacancies, obstacles, takeDowns } = planner;
@@ -86,7 +86,7 @@ function drainedFirst(
   instances: readonly Instance[],
   orders: readonly DomainEvent[],
 ): readonly DomainEvent[] {
-  const service = orders.length === 0 ? undefined : ownerOf(world, workload);
+  const service = orders.length === 0 ? undefined : findOwningService(world, workload);
   if (service === undefined || world.get(routings, service.id) === undefined) return [];
   const ready = new Set(instances.flatMap(({ active }) => active.filter((each) => isReady(world, each)).map(({ id }) => id)));
   const ofReady = orders.filter(({ id }) => ready.has(id));
@@ -97,7 +97,7 @@ class Planner {
   readonly events: DomainEvent[] = [];
   /** Orders that stop or restart an instance which is still wanted. */
   readonly takeDowns: DomainEvent[] = [];
-  readonly vacancies: Vacancy[] = [];
+  readonly vacancies: PendingInstance[] = [];
   readonly obstacles: Obstacle[] = [];
   againAt: number | undefined;
   readonly #world: World;
@@ -130,7 +130,7 @@ class Planner {
   #mayHaveStaleData({ row }: Placement, slot: string): boolean {
     const [world, { id, row: workload }] = [this.#world, this.#workload];
     const data = isInherited(world, row.placed.index) ? volumesOf(world, id, slot, workload.spec.template.volumes) : [];
-    return data.some((volume) => rivalOf(world, volume) !== undefined);
+    return data.some((volume) => findRival(world, volume) !== undefined);
   }
 
   steer(instance: Instance): void {
@@ -144,9 +144,9 @@ class Planner {
     if (current !== undefined && this.#mayHaveStaleData(current, instance.slot)) return this.#stop(current, "replaced");
     // A move has failed. The instance has not finished, because its old placement still runs.
     if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
-    if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);
+    if (current === undefined || placementPresence(this.#world, current.row) !== "present") return this.#open(instance);
     // A service stops its own, when the proxies have drained them.
-    if (isReady(this.#world, current) && ownerOf(this.#world, this.#workload) === undefined)
+    if (isReady(this.#world, current) && findOwningService(this.#world, this.#workload) === undefined)
       for (const each of older) this.#stop(each, "replaced");
     // One that has ceased to serve has nothing to hand over, and its successor may be unready for the same cause until the drain ends.
     else if (!isReady(this.#world, current))
@@ -172,8 +172,8 @@ class Planner {
   #isDown({ slot, inSpec, placements: all, active, finished }: Instance): boolean {
     if (!inSpec || all.length === 0 || finished?.row.ended === "succeeded") return false;
     if (active.some((each) => isReady(this.#world, each))) return false;
-    if (active.some(({ row }) => row.stay === true && presenceOf(this.#world, row) === "lost")) return false;
-    return this.#workload.row.spec.type !== "daemon" || candidateOf(this.#world, slot)?.unavailable === null;
+    if (active.some(({ row }) => row.stay === true && placementPresence(this.#world, row) === "lost")) return false;
+    return this.#workload.row.spec.type !== "daemon" || findCandidate(this.#world, slot)?.unavailable === null;
   }
 
   /** During an update: for each new instance that has only just started, when it stops counting as down. */
@@ -207,7 +207,7 @@ class Planner {
   }
 
   #isDraining({ row }: Placement): boolean {
-    return candidateOf(this.#world, row.node)?.unavailable === "duty";
+    return findCandidate(this.#world, row.node)?.unavailable === "duty";
   }
 
   #hasDataOn(node: string, slot: string): boolean {
@@ -233,11 +233,11 @@ class Planner {
     if (this.#serving > 1 || this.#budget <= 0 || row.spec.type !== "service") return false;
     if (row.spec.template.ports.length === 0 || placement.row.ports !== undefined) return false;
     const isTurnedDown = this.#world.get(auctions, id)?.row.reasons.every(({ reason }) => !passing.has(reason)) === true;
-    return !isTurnedDown && ownerOf(this.#world, this.#workload) !== undefined && mayOverlap(this.#world, placement);
+    return !isTurnedDown && findOwningService(this.#world, this.#workload) !== undefined && mayOverlap(this.#world, placement);
   }
 
   #mustLeave({ row }: Placement): boolean {
-    const node = candidateOf(this.#world, row.node);
+    const node = findCandidate(this.#world, row.node);
     return (
       row.moving ||
       node === undefined ||
@@ -247,7 +247,7 @@ class Planner {
   }
 
   #open(instance: Instance): void {
-    const found = instance.finished === undefined ? vacancyOf(this.#world, this.#workload, instance, this.#now) : null;
+    const found = instance.finished === undefined ? findPendingInstance(this.#world, this.#workload, instance, this.#now) : null;
     if (found === null) return;
     if ("slot" in found) this.vacancies.push(found);
     else this.obstacles.push(found);
@@ -262,5 +262,5 @@ class Planner {
 export function mayOverlap(world: World, placement: Placement): boolean {
   const { exclusive, tenant, reservation } = placement.row;
   if (exclusive === true || !isReady(world, placement)) return false;
-  return tenant === undefined || quotaExcess(world, tenant, charged(accountOf(world, "tenant", tenant), reservation)) === null;
+  return tenant === undefined || quotaExcess(world, tenant, charged(sumAccount(world, "tenant", tenant), reservation)) === null;
 }

@@ -1,6 +1,6 @@
 /** Finds the node where an instance fits after stopping the least important others. */
 import { plus, type BidRules, type Reservation } from "../bid/protocol.ts";
-import { scoreOf } from "../bid/score.ts";
+import { computeScore } from "../bid/score.ts";
 import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../placement/state.ts";
@@ -33,7 +33,7 @@ export const cheapestEviction = (world: World, bidders: readonly Bidder[], claim
 
 function evictionOn(world: World, bidder: Bidder, { reservation, priority, rules, stopped }: Claim): Eviction | undefined {
   const fits = (reserved: Reservation): boolean =>
-    typeof scoreOf(reservation, { offer: bidder.offer, limits: bidder.profile.limits, reserved }, rules) === "number";
+    typeof computeScore(reservation, { offer: bidder.offer, limits: bidder.profile.limits, reserved }, rules) === "number";
   const weaker: { readonly placement: Placement; readonly rank: number }[] = [];
   let staying = bidder.account.reserved;
   for (const placement of world.by(placements, "node", bidder.name)) {

@@ -2,7 +2,7 @@
 import { auctionId } from "../auction/events.ts";
 import { Tallies, tallyText } from "../auction/reasons.ts";
 import { auctions } from "../auction/state.ts";
-import { progressOf } from "../placement/fence-progress.ts";
+import { describeFence } from "../placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
 import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/cut-off.ts";
 import type { StopReason } from "../placement/events.ts";
@@ -10,20 +10,20 @@ import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
-import { presenceOf } from "./eligibility.ts";
+import { placementPresence } from "./eligibility.ts";
 import { isReady, type Workload } from "./instances.ts";
-import { planOf, type Plan } from "./plan.ts";
+import { planWorkload, type Plan } from "./plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 
 /** What the rows do not show may change too: a node's load, its programs, its temperature. */
 export const retryMs = 15_000;
 
 export function showWorkload(world: World, workload: Workload, now: number): WorkloadShown {
-  const plan = planOf(world, workload, now);
+  const plan = planWorkload(world, workload, now);
   const [current, choose] = [new Set(currentOf(plan)), cutOffChooser(world, workload)];
   const earlier = plan.instances.flatMap(({ placements }) => placements.filter((each) => !current.has(each)));
   return {
-    ...summaryOf(world, workload, now, plan),
+    ...summariseWorkload(world, workload, now, plan),
     version: workload.version,
     spec: workload.row.spec,
     instances: Array.from(current, (each) => ({ ...showInstance(world, each), ...showCutOff(each.row, choose) })),
@@ -44,15 +44,20 @@ function showCutOff(row: PlacementRow, choose: ReturnType<typeof cutOffChooser>)
   return { whenCutOff: now, ...(isChoiceOutdated(row, choose) && { whenCutOffAfterRestart: other }) };
 }
 
-export function summaryOf(world: World, workload: Workload, now: number, plan = planOf(world, workload, now)): WorkloadSummary {
+export function summariseWorkload(
+  world: World,
+  workload: Workload,
+  now: number,
+  plan = planWorkload(world, workload, now),
+): WorkloadSummary {
   const { spec, revision, run, outcome, nextRunAt, since } = workload.row;
   const current = currentOf(plan);
   const first = current.find((each) => isReady(world, each)) ?? current[0];
-  const waiting = waitingOf(world, workload, plan, now);
+  const waiting = explainWait(world, workload, plan, now);
   const overdue = overdueSince(workload.row, now);
   return {
     name: workload.id,
-    state: waiting === null ? stateOf(world, workload, plan) : "waiting",
+    state: waiting === null ? deriveWorkloadState(world, workload, plan) : "waiting",
     kind: spec.template.kind,
     type: spec.type,
     tenant: spec.tenant ?? null,
@@ -77,8 +82,8 @@ export function* countStates(world: World, now: number): Generator<void, Record<
   for (const id of Array.from(world.all(workloads), (each) => each.id)) {
     const workload = world.get(workloads, id);
     if (workload === undefined || isRemoved(workload.row.wanted)) continue;
-    const plan = planOf(world, workload, now);
-    const state = waitingOf(world, workload, plan, now) === null ? stateOf(world, workload, plan) : "waiting";
+    const plan = planWorkload(world, workload, now);
+    const state = explainWait(world, workload, plan, now) === null ? deriveWorkloadState(world, workload, plan) : "waiting";
     counts[state] = (counts[state] ?? 0) + 1;
     yield;
   }
@@ -97,7 +102,7 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
   const { id, row } = placement;
   const { workload, node, revision, run, placed, since, stop } = row;
   const { health = "unknown", restarts = 0, exit = null, message = "", unenforced = [] } = row.report?.state ?? {};
-  const [state, addresses] = [phaseOf(world, row), addressesOf(world, row)];
+  const [state, addresses] = [derivePhase(world, row), listAddresses(world, row)];
   return {
     name: `${workload}.${row.slot}`,
     placement: id,
@@ -124,22 +129,22 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
 function nodeText(world: World, { node, ended }: PlacementRow, state: InstanceShown["state"]): string | undefined {
   if (state === "unknown") return `node ${node} is lost`;
   if (state === "fenced") return `node ${node} was proven off`;
-  const fence = ended === null ? progressOf(world, node) : undefined;
+  const fence = ended === null ? describeFence(world, node) : undefined;
   return fence === undefined || fence.waitsFor === null ? undefined : `fence of ${node}: ${fence.status}`;
 }
 
 const currentOf = ({ instances }: Plan): readonly Placement[] =>
   instances.flatMap(({ placements, finished }) => placements.filter((each) => each.row.ended === null || each === finished));
 
-function phaseOf(world: World, row: PlacementRow): InstanceShown["state"] {
+function derivePhase(world: World, row: PlacementRow): InstanceShown["state"] {
   if (row.ended !== null) return row.ended;
-  if (presenceOf(world, row) !== "present") return "unknown";
+  if (placementPresence(world, row) !== "present") return "unknown";
   if (row.stop !== null) return "stopping";
   if (row.report === null) return "placed";
   return row.report.state.run === row.run ? row.report.state.phase : "starting";
 }
 
-function addressesOf(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {
+function listAddresses(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {
   const owner = world.get(workloads, workload)?.row;
   if (owner === undefined || ended !== null || report === null || report.state.host === "") return {};
   const { host, ports } = report.state;
@@ -151,7 +156,7 @@ function addressesOf(world: World, { workload, revision, report, ended }: Placem
   return Object.fromEntries(entries);
 }
 
-function stateOf(world: World, { row }: Workload, { instances, events, vacancies }: Plan): WorkloadSummary["state"] {
+function deriveWorkloadState(world: World, { row }: Workload, { instances, events, vacancies }: Plan): WorkloadSummary["state"] {
   if (row.wanted !== "running") {
     if (instances.some(({ placements }) => placements.some((each) => each.row.ended === null))) return "stopping";
     return row.wanted === "stopped" ? "stopped" : "removed";
@@ -162,7 +167,7 @@ function stateOf(world: World, { row }: Workload, { instances, events, vacancies
     if (finished !== undefined) return finished.row.ended === "succeeded" ? "succeeded" : "failed";
     if (current === undefined || current.row.run !== row.run) return "starting";
     if (isReady(world, current)) return "running";
-    return ["restarting", "unknown"].includes(phaseOf(world, current.row)) ? "degraded" : "starting";
+    return ["restarting", "unknown"].includes(derivePhase(world, current.row)) ? "degraded" : "starting";
   });
   if (states.length > 0 && states.every((state) => state === "succeeded" || state === "failed"))
     return states.includes("failed") ? "failed" : "succeeded";
@@ -171,7 +176,12 @@ function stateOf(world: World, { row }: Workload, { instances, events, vacancies
   return states.includes("starting") || isChanging ? "starting" : "running";
 }
 
-function waitingOf(world: World, { id, row }: Workload, { instances, vacancies, obstacles }: Plan, now: number): Waiting | null {
+function explainWait(
+  world: World,
+  { id, row }: Workload,
+  { instances, vacancies, obstacles }: Plan,
+  now: number,
+): Waiting | null {
   const failed = vacancies.length === 0 ? undefined : world.get(auctions, id)?.row;
   const tallies = new Tallies(failed?.reasons);
   for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);

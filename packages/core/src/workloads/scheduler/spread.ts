@@ -1,7 +1,7 @@
 /** How many instances of a workload each node, rack or failure domain has. */
 import type { World } from "../../kernel/world.ts";
 import type { Placement } from "../placement/state.ts";
-import { candidateOf, type Candidate } from "./eligibility.ts";
+import { findCandidate, type Candidate } from "./eligibility.ts";
 
 export class Spread {
   readonly #world: World;
@@ -21,7 +21,7 @@ export class Spread {
 
   add(name: string | undefined, count = 1): void {
     if (this.#by === undefined || name === undefined) return;
-    const node = candidateOf(this.#world, name);
+    const node = findCandidate(this.#world, name);
     if (node !== undefined) this.#counts.set(domainOf(node, this.#by), this.countAt(node) + count);
   }
 }

@@ -32,7 +32,7 @@ export function instancesToMeasure(
   caller: Pick<Identity, "name">,
   only: { readonly workload?: string; readonly node?: string },
 ): readonly InstanceUsageShown[] | Rejection {
-  const found = candidatesOf(world, caller, only);
+  const found = findCandidates(world, caller, only);
   if ("rejected" in found) return found;
   const own = found.filter(({ row }) => row.ended === null && sees(caller, row.tenant) && row.node === (only.node ?? row.node));
   if (own.length > instancesMax)
@@ -53,13 +53,13 @@ export function instancesToMeasure(
   });
 }
 
-function candidatesOf(...[world, caller, only]: Parameters<typeof instancesToMeasure>): readonly Placement[] | Rejection {
+function findCandidates(...[world, caller, only]: Parameters<typeof instancesToMeasure>): readonly Placement[] | Rejection {
   if (only.workload !== undefined) {
-    const direct = visibleOf(world, caller, [only.workload], []);
+    const direct = listVisibleWorkloads(world, caller, [only.workload], []);
     const visible =
       direct.length > 0
         ? direct
-        : visibleOf(
+        : listVisibleWorkloads(
             world,
             caller,
             servicesOfApplication(world, caller, only.workload),
@@ -75,7 +75,7 @@ function candidatesOf(...[world, caller, only]: Parameters<typeof instancesToMea
 }
 
 /** The workloads of these names, the releases of such services, and `jobs`. */
-function visibleOf(
+function listVisibleWorkloads(
   world: World,
   caller: Pick<Identity, "name">,
   names: readonly string[],

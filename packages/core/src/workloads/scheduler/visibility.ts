@@ -16,7 +16,7 @@ export function visibleWorkload(world: World, caller: Pick<Identity, "name">, na
 }
 
 /** The caller's workload that the thing is a part of. */
-export const ownerOf = (world: World, caller: Identity, noun: string, id: string): Workload | undefined =>
+export const findOwningWorkload = (world: World, caller: Identity, noun: string, id: string): Workload | undefined =>
   workloadNouns.has(noun) ? visibleWorkload(world, caller, id.replace(/\..*/s, "")) : undefined;
 
 /** One entry may be about many tenants, and a purged workload's name may have been another tenant's. */
@@ -27,7 +27,7 @@ export const ownEvents = (
   events: readonly DomainEvent[],
 ): readonly DomainEvent[] =>
   events.flatMap((event) => {
-    const owner = ownerOf(world, caller, eventCatalog.get(event.type)?.noun ?? "", event.id);
+    const owner = findOwningWorkload(world, caller, eventCatalog.get(event.type)?.noun ?? "", event.id);
     if (owner === undefined || index < owner.row.created) return [];
     // It names the workload that preempted this one.
     const { by: _by, ...anonymous } = event;

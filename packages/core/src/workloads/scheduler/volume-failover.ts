@@ -10,8 +10,8 @@ import { placements, workloadOf, type Placement } from "../placement/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { slotOf } from "../spec/storage.ts";
-import { candidateOf } from "./eligibility.ts";
-import { choiceCommand, rivalOf, rivalText } from "./volume-rival.ts";
+import { findCandidate } from "./eligibility.ts";
+import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 
 /** The workload that the volume belongs to. */
 export const workloadOfVolume = (world: World, id: string): string => world.get(volumes, id)?.row.workload ?? workloadOf(id);
@@ -23,7 +23,7 @@ export const userOfVolume = (world: World, id: string): Placement | undefined =>
   placementsOf(world, id).find(({ row }) => row.ended === null);
 
 /** For how long, at most, the instance has written what the replica lacks. Null: the replica has no copy. */
-export function lossOf(world: World, { id, row }: Volume, now: number): number | null {
+export function estimateLossMs(world: World, { id, row }: Volume, now: number): number | null {
   const copy = row.replica?.copy ?? null;
   if (copy === null) return null;
   const ends = placementsOf(world, id).map((each) => (each.row.ended === null ? now : each.row.since));
@@ -32,9 +32,9 @@ export function lossOf(world: World, { id, row }: Volume, now: number): number |
 
 /** Whether the node is reachable and not proven off. With an incarnation, it must also be that very host. */
 export function isResponding(world: World, node: string, incarnation?: number): boolean {
-  const box = candidateOf(world, node)?.incarnation;
-  if (box === undefined || box !== (incarnation ?? box)) return false;
-  return world.get(agents, node)?.row.contact === "reachable" && !isProven(world, node, box);
+  const host = findCandidate(world, node)?.incarnation;
+  if (host === undefined || host !== (incarnation ?? host)) return false;
+  return world.get(agents, node)?.row.contact === "reachable" && !isProven(world, node, host);
 }
 
 /**
@@ -43,7 +43,7 @@ export function isResponding(world: World, node: string, incarnation?: number): 
  * instance must have ended. Silence proves neither.
  */
 export function promotionRefusal(world: World, volume: Volume): Rejection | null {
-  const [{ id }, { node, replica, wanted }, rival] = [volume, volume.row, rivalOf(world, volume)];
+  const [{ id }, { node, replica, wanted }, rival] = [volume, volume.row, findRival(world, volume)];
   const show = `see: aether volume show ${id}`;
   if (rival !== undefined) return reject("conflict", rivalText(volume, rival), `first: ${choiceCommand(id, rival)}`);
   if (wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, show);
@@ -55,7 +55,7 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
       `see: aether node show ${replica.node}`,
     );
   const { source } = replica.copy;
-  const isOff = isProven(world, node, source) || candidateOf(world, node)?.incarnation !== source;
+  const isOff = isProven(world, node, source) || findCandidate(world, node)?.incarnation !== source;
   if (isOff && userOfVolume(world, id) === undefined) return null;
   return reject(
     "conflict",
@@ -66,7 +66,7 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
 
 /** What follows the reason of an instance that waits for the volume's node. */
 export function replicaAdvice(world: World, volume: Volume, now: number): string {
-  const [{ id, row }, lossMs] = [volume, lossOf(world, volume, now)];
+  const [{ id, row }, lossMs] = [volume, estimateLossMs(world, volume, now)];
   if (lossMs === null) return ", and has the only copy";
   const refusal = promotionRefusal(world, volume);
   const next = refusal === null ? `to go on with it: aether volume promote ${id}` : refusal.hint;

@@ -10,7 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import { writerOf, type Volume } from "../../storage/volume/state.ts";
 import { isShared } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
-import { candidateOf, mismatch } from "./eligibility.ts";
+import { findCandidate, mismatch } from "./eligibility.ts";
 
 export interface Rival {
   readonly node: string;
@@ -21,13 +21,13 @@ export interface Rival {
  * Another node that says it got the volume later than the row knows, before this generation. A person decides, because the note may be of an
  * earlier volume of this id. A node that could not run the workload is not heard: it could otherwise stop any instance.
  */
-export function rivalOf(world: World, volume: Volume): Rival | undefined {
+export function findRival(world: World, volume: Volume): Rival | undefined {
   const { id, row } = volume;
   const claimants = world.by(agents, "promoted", id);
   if (claimants.length === 0 || row.wanted !== "kept" || isShared(row.driver)) return undefined;
   const [generation, spec] = [currentGeneration(world)?.generation ?? 1, world.get(workloads, writerOf(volume))?.row.spec];
   const couldRun = (node: string): boolean => {
-    const candidate = candidateOf(world, node);
+    const candidate = findCandidate(world, node);
     return candidate !== undefined && (spec === undefined || mismatch(candidate, spec.constraints) === null);
   };
   const [latest] = claimants

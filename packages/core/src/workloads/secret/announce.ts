@@ -29,7 +29,7 @@ export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec):
 }
 
 /** A variable cannot change in a running program, so a secret in one restarts it. A job is never run again for a secret. */
-export function reactionOf(world: World, { id, row: { spec, wanted } }: Stored<WorkloadRow>, path: string): Reaction {
+export function chooseReaction(world: World, { id, row: { spec, wanted } }: Stored<WorkloadRow>, path: string): Reaction {
   const { template, tenant, type, onSecretChange = "restart" } = spec;
   const runs = wanted === "running" && world.by(placements, "workload", id).some(({ row }) => isActive(row));
   if (!runs || onSecretChange === "none" || !newestPathsOf(template, tenant).includes(path)) return "none";
@@ -58,7 +58,7 @@ export function announce(
 
 /** An instance that was placed after the change has fetched the new value. An older agent fetches none. */
 function orders(world: World, workload: Stored<WorkloadRow>, path: string, at: number): readonly DomainEvent[] {
-  const signal = reactionOf(world, workload, path);
+  const signal = chooseReaction(world, workload, path);
   if (signal === "none") return [];
   const behind = world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row) && row.placed.at < at);
   if (signal === "restart") return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, {})];

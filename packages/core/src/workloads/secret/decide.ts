@@ -10,7 +10,7 @@ import { announce } from "./announce.ts";
 import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
 import { usersOf } from "./grants.ts";
-import { ownerOf } from "./names.ts";
+import { owningTenant } from "./names.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 
 const secretsMax = { cluster: 5_000, tenant: 500 };
@@ -23,7 +23,7 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
   SetSecret.decidedBy((world, { id, sealed }, context) => {
     const refusal = callerRefusal(world, id, context);
     if (refusal !== null) return refusal;
-    const [tenant, row] = [ownerOf(id), world.get(secrets, id)?.row];
+    const [tenant, row] = [owningTenant(id), world.get(secrets, id)?.row];
     if (tenant !== undefined && world.get(tenants, tenant) === undefined)
       return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
     if (isSameJson(row?.sealed, sealed)) return { events: [] };
@@ -66,4 +66,4 @@ export const secretController: Controller = {
 };
 
 const callerRefusal = (world: World, path: string, context: DecideContext): Rejection | null =>
-  sees(context.actor, ownerOf(path)) ? actorRefusal(world, context) : noSecret(path);
+  sees(context.actor, owningTenant(path)) ? actorRefusal(world, context) : noSecret(path);

@@ -12,7 +12,7 @@ export const fetchedMax = 256;
 export const fetchNeed = "cluster-secrets";
 
 /** Undefined for a secret of the whole cluster. */
-export const ownerOf = (path: string): string | undefined => /^tenants\/([^/]+)\//.exec(path)?.[1];
+export const owningTenant = (path: string): string | undefined => /^tenants\/([^/]+)\//.exec(path)?.[1];
 
 /** What members use themselves. They send it to an address that an operator chooses, so each purpose has folders of its own. */
 export const purposes = {
@@ -36,7 +36,7 @@ export type FetchedSecret = { readonly value: string } | { readonly fault: strin
 
 /** Google's and Azure's stores write `-` for `/`. There `b/db` of the tenant a is also `db` of the tenant a-b: these are such other tenants. */
 export function otherOwnersOf(path: string): readonly string[] {
-  const owner = ownerOf(path);
+  const owner = owningTenant(path);
   const words = owner === undefined ? [] : path.toLowerCase().split(/[/.-]/).slice(1, -1);
   return words.map((_word, at) => words.slice(0, at + 1).join("-")).filter((name) => name !== owner);
 }

@@ -1,7 +1,7 @@
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../secret-store/state.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
-import { needsOf } from "../spec/needs.ts";
+import { requiredCapabilities } from "../spec/needs.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
 import { sealedAt } from "./state.ts";
@@ -10,7 +10,7 @@ import { sealedAt } from "./state.ts";
 export function needsIn(world: World, { template, tenant }: WorkloadSpec, workload = ""): readonly string[] {
   const isGiven = (path: string): boolean =>
     purposeOf(path) === undefined && (sealedAt(world, path) ?? storeFor(world, path)) !== undefined;
-  const needs = [...needsOf(template, tenant), ...isolationNeeds(world, workload)];
+  const needs = [...requiredCapabilities(template, tenant), ...isolationNeeds(world, workload)];
   return [
     ...new Set(needs.map((need) => (need.startsWith("secret:") && isGiven(need.slice("secret:".length)) ? fetchNeed : need))),
   ];

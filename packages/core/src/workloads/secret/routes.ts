@@ -7,7 +7,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { RemoveSecret } from "./commands.ts";
-import { ownerOf } from "./names.ts";
+import { owningTenant } from "./names.ts";
 
 const Change = Schema.Struct({ revision: Count, action: Schema.Literals(["set", "removed"]), by: Schema.String, at: Count });
 
@@ -43,7 +43,7 @@ export type Resealed = typeof Resealed.Type;
 
 /** A tenant's people name their secrets with or without `tenants/NAME/`. */
 export const pathFor = (caller: Identity, name: string): string =>
-  ownerOf(name) === tenantOf(caller) ? name : inTenant(name, tenantOf(caller));
+  owningTenant(name) === tenantOf(caller) ? name : inTenant(name, tenantOf(caller));
 
 const one = { path: "/v1/secrets/{name...}", params: { name: Schema.String }, tenants: "own" } as const;
 

@@ -6,7 +6,7 @@ import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { reactionOf } from "./announce.ts";
+import { chooseReaction } from "./announce.ts";
 import { usersOf } from "./grants.ts";
 import type { SecretListed, SecretShown } from "./routes.ts";
 import { secrets, type SecretRow } from "./state.ts";
@@ -31,7 +31,7 @@ export function showSecret(reader: Reader, secret: Stored<SecretRow>): SecretSho
   const users = world
     .by(workloads, "secret", secret.id)
     .filter(({ row }) => sees(caller, row.spec.tenant) && !isRemoved(row.wanted));
-  const onChange = Object.fromEntries(users.map((workload) => [workload.id, reactionOf(world, workload, secret.id)]));
+  const onChange = Object.fromEntries(users.map((workload) => [workload.id, chooseReaction(world, workload, secret.id)]));
   return { ...listed(reader, secret), onChange, history: secret.row.changes };
 }
 

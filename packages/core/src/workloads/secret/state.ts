@@ -2,7 +2,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { Sealed, SecretEvent } from "./events.ts";
-import { ownerOf } from "./names.ts";
+import { owningTenant } from "./names.ts";
 
 export interface SecretChange {
   readonly revision: number;
@@ -37,8 +37,8 @@ export const secrets: Table<SecretRow, "key" | "owner" | "removed"> = {
   name: "secret",
   indexes: {
     key: ({ sealed }) => (sealed === null ? [] : [sealed.keyId]),
-    owner: (_row, id) => [ownerKey(ownerOf(id))],
-    removed: ({ sealed }, id) => (sealed === null ? [ownerKey(ownerOf(id))] : []),
+    owner: (_row, id) => [ownerKey(owningTenant(id))],
+    removed: ({ sealed }, id) => (sealed === null ? [ownerKey(owningTenant(id))] : []),
   },
   due: dueOf,
 };

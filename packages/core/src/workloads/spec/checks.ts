@@ -5,7 +5,7 @@ import type { Template } from "./spec.ts";
 export type Check = NonNullable<Template["health"]>;
 export type CheckKind = "health" | "readiness";
 
-export const checksOf = (template: Template): readonly (readonly [CheckKind, Check])[] =>
+export const listChecks = (template: Template): readonly (readonly [CheckKind, Check])[] =>
   (["health", "readiness"] as const).flatMap((kind) => (template[kind] === undefined ? [] : [[kind, template[kind]] as const]));
 
 export const hasCheck = ({ health, readiness }: Template): boolean => (health ?? readiness) !== undefined;
@@ -34,7 +34,7 @@ export interface RemoteCheck {
 }
 
 /** As far as another node can make it: a command runs only on the instance's node, and no other gets a secret of the workload. */
-export function remoteCheckOf(template: Template): RemoteCheck | undefined {
+export function toRemoteCheck(template: Template): RemoteCheck | undefined {
   const check = template.readiness ?? template.health;
   const declared = check === undefined || check.type === "exec" ? undefined : portOfCheck(template, check);
   if (check === undefined || declared === undefined) return undefined;
@@ -57,13 +57,13 @@ const headersMax = 16;
 const framingHeaders = /^(?:content-length|transfer-encoding|connection|upgrade|expect|trailer)$/i;
 
 export function* checkFaults(template: Template): Iterable<SpecFault> {
-  for (const [kind, check] of checksOf(template))
-    for (const [path, message, hint] of faultsOf(check, template.ports)) yield { path: [kind, ...path], message, hint };
+  for (const [kind, check] of listChecks(template))
+    for (const [path, message, hint] of validateCheck(check, template.ports)) yield { path: [kind, ...path], message, hint };
 }
 
 type Faults = Iterable<readonly [path: readonly string[], message: string, hint: string]>;
 
-function* faultsOf({ type, command, port, path, headers }: Check, ports: Template["ports"]): Faults {
+function* validateCheck({ type, command, port, path, headers }: Check, ports: Template["ports"]): Faults {
   const unused = { exec: { port, path, headers }, tcp: { command, path, headers }, http: { command } }[type];
   for (const [key, value] of Object.entries(unused))
     if (value !== undefined) yield [[key], `a check of type ${type} has no ${key}`, "leave it out"];

@@ -2,7 +2,7 @@ import * as Cron from "effect/Cron";
 import * as Result from "effect/Result";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { scheduleOf } from "./cron.ts";
+import { normaliseSchedule } from "./cron.ts";
 import { level6Keys } from "./level6.ts";
 import { cronFault, nextDueTime } from "./schedule.ts";
 import { specOf } from "./testing/specs.ts";
@@ -10,10 +10,10 @@ import { specOf } from "./testing/specs.ts";
 function dueTimes(written: string, from: string, count: number): readonly string[] {
   let at = Date.parse(`${from}Z`);
   return Array.from({ length: count }, () =>
-    new Date((at = nextDueTime(scheduleOf(written), at) ?? 0)).toISOString().slice(0, 16),
+    new Date((at = nextDueTime(normaliseSchedule(written), at) ?? 0)).toISOString().slice(0, 16),
   );
 }
-const needsLevel6 = (written: string): boolean => level6Keys(specOf({ schedule: scheduleOf(written) })).length > 0;
+const needsLevel6 = (written: string): boolean => level6Keys(specOf({ schedule: normaliseSchedule(written) })).length > 0;
 
 it.each([
   ["0 9 * * SAT-SUN", "0 9 * * 6,0"],
@@ -25,7 +25,7 @@ it.each([
   ["@daily", "0 0 * * *"],
   [" 0  9 * * tue", " 0  9 * * tue"],
 ])("%j is stored as %j, which members of every release evaluate", (written, cron) => {
-  expect([scheduleOf(written).cron, needsLevel6(written)]).toEqual([cron, false]);
+  expect([normaliseSchedule(written).cron, needsLevel6(written)]).toEqual([cron, false]);
 });
 
 // 1 January 2028 is a Saturday, in a leap year.
@@ -62,7 +62,7 @@ it.each([
   ["@reboot", /\[init\]/],
   ["@nightly", /@daily/],
 ])("%j is refused with its field and a remedy", (written, words) => {
-  const { message, hint } = cronFault(scheduleOf(written).cron) ?? {};
+  const { message, hint } = cronFault(normaliseSchedule(written).cron) ?? {};
   expect(`${message}; ${hint}`).toMatch(words);
 });
 
@@ -74,8 +74,8 @@ it("any schedule is refused, or moves forward; and one that earlier releases too
     .sample(fc.array(field, { minLength: 5, maxLength: 6 }), { seed: 25, numRuns: 400 })
     .map((all) => all.join(" "));
   const after = Date.parse("2027-03-27T12:00Z");
-  const taken = texts.filter((text) => cronFault(scheduleOf(text).cron) === undefined);
+  const taken = texts.filter((text) => cronFault(normaliseSchedule(text).cron) === undefined);
   expect(taken.length).toBeGreaterThan(150);
-  for (const text of taken) expect(nextDueTime(scheduleOf(text), after), text).toBeGreaterThan(after);
-  for (const text of texts.filter((each) => Result.isSuccess(Cron.parse(each)))) expect(scheduleOf(text).cron).toBe(text);
+  for (const text of taken) expect(nextDueTime(normaliseSchedule(text), after), text).toBeGreaterThan(after);
+  for (const text of texts.filter((each) => Result.isSuccess(Cron.parse(each)))) expect(normaliseSchedule(text).cron).toBe(text);
 });

@@ -110,12 +110,12 @@ function readItem(item: string, field: Field): string | CronFault {
   const wrong = (hint: string): CronFault => fault(`the schedule's ${name} cannot be ${JSON.stringify(item)}`, hint);
   if (isSpecial !== undefined) {
     if (item === "?") return "*";
-    const special = item.toUpperCase().replace(/^[A-Z]{3,}?(?=L$|#)/, (word) => String(valueOf(word, field)));
+    const special = item.toUpperCase().replace(/^[A-Z]{3,}?(?=L$|#)/, (word) => String(parseValue(word, field)));
     if (isSpecial(special)) return special;
   }
   if (/^H\b|~/.test(item)) return wrong("Aether picks no random time; write a number");
   const [, star, from = "", to, step] = /^(?:(\*)|([a-z]+|\d+)(?:-([a-z]+|\d+))?)(?:\/(\d+))?$/i.exec(item) ?? [];
-  const [first, last] = star === undefined ? [valueOf(from, field), valueOf(to ?? from, field)] : [min, max];
+  const [first, last] = star === undefined ? [parseValue(from, field), parseValue(to ?? from, field)] : [min, max];
   if (![first, last].every((value) => value >= min && value <= max)) return wrong(`write ${min} to ${max}${field.more ?? ""}`);
   const stride = Number(step ?? 1);
   if (stride === 0) return wrong("write a step of at least 1");
@@ -135,7 +135,7 @@ function readItem(item: string, field: Field): string | CronFault {
 }
 
 /** A name may be cut short after its third letter. */
-function valueOf(word: string, { min, names = [] }: Field): number {
+function parseValue(word: string, { min, names = [] }: Field): number {
   if (/^\d+$/.test(word)) return Number(word);
   const at = word.length < 3 ? -1 : names.findIndex((name) => name.startsWith(word.toLowerCase()));
   return at < 0 ? Number.NaN : at + min;
@@ -148,7 +148,7 @@ export function splitZone(written: string): readonly [zone: string | undefined, 
 }
 
 /** As it is stored. A text with a fault is kept for the rules to name it. */
-export function scheduleOf(written: string, timeZone = "UTC"): { readonly cron: string; readonly timeZone: string } {
+export function normaliseSchedule(written: string, timeZone = "UTC"): { readonly cron: string; readonly timeZone: string } {
   const [zone = timeZone, text] = splitZone(written);
   const reading = readCron(text);
   const plain = "fields" in reading ? reading.fields.join(" ") : text;

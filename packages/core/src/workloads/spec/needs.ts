@@ -4,12 +4,12 @@ import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
 
-export function needsOf(template: Template, tenant: string | undefined): readonly string[] {
+export function requiredCapabilities(template: Template, tenant: string | undefined): readonly string[] {
   const { kind, user, vm, ports, volumes, mounts } = template;
   return [
     ...new Set([
       vm?.engine ?? kind,
-      ...programsOf(template).map((program) => `program:${program}`),
+      ...requiredPrograms(template).map((program) => `program:${program}`),
       ...(kind === "process" && user !== undefined ? [`user:${user}`] : []),
       ...ports.flatMap(({ host, protocol }) => (host === undefined ? [] : [`port:${portKey(host, protocol)}`])),
       ...volumes.map((volume) => `driver:${storageKey(volume)}`),
@@ -20,7 +20,7 @@ export function needsOf(template: Template, tenant: string | undefined): readonl
       ...level6AgentKeys(template).map((key) => `level-6:${key}`),
       ...mounts.map(({ source }) => `folder:${source}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
-      ...secretsOf(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),
+      ...referencedSecrets(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),
     ]),
   ];
 }
@@ -37,7 +37,7 @@ export const unprivilegedDnsPort = 10_053;
 export const portKey = (port: number, protocol: string): string => `${port}/${protocol === "udp" ? "udp" : "tcp"}`;
 
 /** A relative path names a file that the workload brings. */
-function programsOf({ kind, command, init, artifact }: Template): readonly string[] {
+function requiredPrograms({ kind, command, init, artifact }: Template): readonly string[] {
   if (kind !== "process") return [];
   // Init may install the command's program.
   const [program] = init?.command ?? command;
@@ -45,7 +45,7 @@ function programsOf({ kind, command, init, artifact }: Template): readonly strin
   return program.startsWith("/") || !program.includes("/") ? [program] : [];
 }
 
-const secretsOf = ({ environment, files, vm }: Template): readonly string[] =>
+const referencedSecrets = ({ environment, files, vm }: Template): readonly string[] =>
   [...Object.values(environment), ...files.map(({ content }) => content), vm?.userData ?? ""].flatMap((text) =>
     [...text.matchAll(/\$\$\{|\$\{secrets:([^{}@#]+)/g)].flatMap(([, path]) => path ?? []),
   );

@@ -2,9 +2,9 @@
 import type { Fault } from "../../config/toml/file.ts";
 import { parseSecretReference } from "../../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
-import { checkFaults, checksOf } from "./checks.ts";
+import { checkFaults, listChecks } from "./checks.ts";
 import { isSingleton, needsLease } from "./lease.ts";
-import { needsOf, portKey } from "./needs.ts";
+import { requiredCapabilities, portKey } from "./needs.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 import { volumeFaults } from "./volume-rules.ts";
@@ -186,7 +186,7 @@ function* pathFaults({ kind, artifact, files, volumes, mounts }: Template): Faul
 function* textFaults(template: Template): Faults {
   const { command, environment, files, vm } = template;
   yield* zeroFaults(["command"], command.join(""));
-  for (const [kind, check] of checksOf(template)) {
+  for (const [kind, check] of listChecks(template)) {
     yield* zeroFaults([kind, "command"], check.command?.join(""));
     for (const [name, value] of Object.entries(check.headers ?? {})) yield* secretFaults([kind, "headers", name], value);
   }
@@ -222,7 +222,7 @@ function* timeFaults({ stop, restart, ...template }: Template): Faults {
 }
 
 function* needFaults(template: Template): Faults {
-  const needs = needsOf(template, undefined);
+  const needs = requiredCapabilities(template, undefined);
   if (needs.length > needsMax)
     yield fault(
       [],

@@ -1,5 +1,5 @@
 import { untagged } from "../artifact/decide.ts";
-import { artifacts, usersOf } from "../artifact/state.ts";
+import { artifacts, findUsers } from "../artifact/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -40,7 +40,7 @@ export const tenantRules = [
       OperatorRevoked.of(name, { reason: "the tenant was removed" }),
     );
     for (const { id: digest, row } of world.by(artifacts, "tenant", id)) {
-      const [own, [user]] = [row.tags.filter((tag) => tenantOf(tag) === id), usersOf(world, digest)];
+      const [own, [user]] = [row.tags.filter((tag) => tenantOf(tag) === id), findUsers(world, digest)];
       if (user !== undefined && own.length === row.tags.length)
         return reject(
           "conflict",

@@ -24,7 +24,7 @@ interface Claim {
 }
 
 /** Below it no policy can grant anything, so none is asked for. */
-export const grantsLevel = 6;
+export const grantsFeatureLevel = 6;
 export const hasGrants = ({ policy }: Tenant): boolean => (policy?.hosts ?? policy?.ports ?? policy?.stay) !== undefined;
 
 /** For a workload that a tenant's person declares. It keeps what it has: from before there were grants, or from an operator. */
@@ -54,7 +54,7 @@ export function routeGrantRefusal(
 }
 
 /** What the tenant has, and could not get again once it has given it up. */
-export function ungrantedOf(world: World, tenant: string): readonly string[] {
+export function findUngrantedClaims(world: World, tenant: string): readonly string[] {
   const grants = world.get(tenants, tenant)?.row.policy ?? {};
   const claims = [
     ...routesOf(world, tenant).flatMap(claimsOfRoute),
@@ -69,7 +69,7 @@ export function grantsRefusal(world: World, id: string, tenant: Tenant): Rejecti
   if (!isInForce(world))
     return reject(
       "feature_level",
-      `hosts, ports and stay need feature level ${grantsLevel}`,
+      `hosts, ports and stay need feature level ${grantsFeatureLevel}`,
       "see: aether cluster upgrade --help",
     );
   const { hosts = [], ports = [] } = tenant.policy ?? {};
@@ -94,7 +94,7 @@ function refusal(world: World, tenant: string, claims: readonly Claim[], held: r
   );
 }
 
-const isInForce = (world: World): boolean => featureLevelOf(world) >= grantsLevel;
+const isInForce = (world: World): boolean => featureLevelOf(world) >= grantsFeatureLevel;
 
 /** Unlike a route's, a grant's star stands for any number of labels. */
 const covers = (grant: string, host: string): boolean =>

@@ -8,11 +8,11 @@ import type { World } from "../../kernel/world.ts";
 import { peopleOf } from "../../cluster/cluster/access.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { Policy, Tenant } from "./events.ts";
-import { ungrantedOf } from "./grants.ts";
+import { findUngrantedClaims } from "./grants.ts";
 import { defaultPolicy } from "./policy.ts";
 import { noTenant, tenants } from "./state.ts";
 import { workloads } from "../workload/state.ts";
-import { usageOf } from "../scheduler/ledger.ts";
+import { sumUsage } from "../scheduler/ledger.ts";
 import { Usage } from "../scheduler/shapes.ts";
 
 const TenantShown = named(
@@ -82,7 +82,7 @@ export const tenantRoutes = routeGroup("tenants", "Who shares the cluster, and h
 });
 
 function withUngranted(world: World, shown: TenantShown | undefined): TenantShown | undefined {
-  const ungranted = shown === undefined ? [] : ungrantedOf(world, shown.name);
+  const ungranted = shown === undefined ? [] : findUngrantedClaims(world, shown.name);
   return shown && ungranted.length > 0 ? { ...shown, ungranted } : shown;
 }
 
@@ -94,7 +94,7 @@ function showTenant(world: World, name: string): TenantShown | undefined {
     version: stored.version,
     policy: defaultPolicy,
     ...stored.row,
-    used: usageOf(world, "tenant", [name]),
+    used: sumUsage(world, "tenant", [name]),
     workloads: world.countBy(workloads, "tenant", name),
     people: peopleOf(world, name),
   };

@@ -2,7 +2,7 @@ import { declaredBackup } from "../../kernel/declared-backup.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { tenantRules } from "./decide.ts";
 import { Tenant, tenantEvents, TenantSet } from "./events.ts";
-import { grantsLevel, hasGrants } from "./grants.ts";
+import { grantsFeatureLevel, hasGrants } from "./grants.ts";
 import { evolveTenant, tenants } from "./state.ts";
 import { tenantRoutes } from "./routes.ts";
 
@@ -19,6 +19,6 @@ export const tenant = defineNoun({
       (id, row) => TenantSet.of(id, { tenant: row }),
       () => "a restore removes no tenants: their people and removed workloads stay",
     ),
-    level: (wanted) => (hasGrants(wanted as Tenant) ? grantsLevel : 0),
+    level: (wanted) => (hasGrants(wanted as Tenant) ? grantsFeatureLevel : 0),
   },
 });

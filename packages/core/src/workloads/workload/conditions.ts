@@ -3,9 +3,9 @@ import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
 import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
-import { presenceOf } from "../scheduler/eligibility.ts";
+import { placementPresence } from "../scheduler/eligibility.ts";
 import { isReady } from "../scheduler/instances.ts";
-import { showInstance, summaryOf } from "../scheduler/show.ts";
+import { showInstance, summariseWorkload } from "../scheduler/show.ts";
 
 const wokenBy = {
   placement: (_world: World, id: string) => [workloadOf(id)],
@@ -28,14 +28,14 @@ const isShaky = ({ row }: Placement, now: number): boolean =>
 
 /** A daemon, and a workload that stays, run on without the cluster. Their node has an alert of its own. */
 const isAway = (world: World, { row }: Placement, { spec }: WorkloadRow): boolean =>
-  isActive(row) && (spec.type === "daemon" || row.stay === true) && presenceOf(world, row) === "lost";
+  isActive(row) && (spec.type === "daemon" || row.stay === true) && placementPresence(world, row) === "lost";
 
 function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
   const [{ row }, { run, spec }] = [placement, workload];
   const report = row.report?.state;
   if (row.ended === "failed") return row.stop === null && !row.retired && report?.run === run;
   if (!isActive(row) || isAway(world, placement, workload)) return false;
-  if (presenceOf(world, row) !== "present") return spec.type !== "daemon";
+  if (placementPresence(world, row) !== "present") return spec.type !== "daemon";
   if (report?.phase === "restarting" || ((report?.restarts ?? 0) > 0 && isRecent(row.since, now))) return true;
   return spec.type !== "job" && !isReady(world, placement);
 }
@@ -111,7 +111,8 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     wokenBy: { ...wokenBy, auction: (_world, name) => [name] },
     check(row, name, world, now) {
       const workload = world.get(workloads, name);
-      const { waiting = null, ready = 0 } = workload !== undefined && wantsInstances(row) ? summaryOf(world, workload, now) : {};
+      const { waiting = null, ready = 0 } =
+        workload !== undefined && wantsInstances(row) ? summariseWorkload(world, workload, now) : {};
       if (waiting === null) return null;
       const away = world.by(placements, "workload", name).filter((each) => isAway(world, each, row)).length;
       if (away > 0 && away >= waiting.instances) return null;

@@ -27,9 +27,9 @@ import { eventsTo, obstacle } from "./restore.ts";
 import { workloads } from "./state.ts";
 import { allows, isRemoved, type Step } from "./transitions.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { instancesOf, type Workload } from "../scheduler/instances.ts";
+import { listInstances, type Workload } from "../scheduler/instances.ts";
 import { claimRefusal, ownerRefusal } from "../scheduler/owned.ts";
-import { planOf } from "../scheduler/plan.ts";
+import { planWorkload } from "../scheduler/plan.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 
@@ -63,7 +63,7 @@ export const workloadRules = [
         return step(workload, events.WorkloadStarted);
       if (outcome !== null) return nothing;
       return {
-        events: instancesOf(world, workload).flatMap(({ finished }) =>
+        events: listInstances(world, workload).flatMap(({ finished }) =>
           finished === undefined ? [] : PlacementRetired.of(finished.id, {}),
         ),
       };
@@ -97,7 +97,7 @@ export const workloadRules = [
   ),
   commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => {
     const workload = world.get(workloads, id);
-    return workload === undefined ? nothing : { events: planOf(world, workload, at).events.slice(0, stepsMax) };
+    return workload === undefined ? nothing : { events: planWorkload(world, workload, at).events.slice(0, stepsMax) };
   }),
 ];
 
@@ -109,7 +109,7 @@ export const declareRefusal = (
   spec: WorkloadSpec,
   beforeUpload = false,
 ): Rejection | null =>
-  tenantRefusal(world, actor, id, spec) ?? reactionRefusal(world, spec) ?? refusalOf(world, actor, id, spec, beforeUpload);
+  tenantRefusal(world, actor, id, spec) ?? reactionRefusal(world, spec) ?? validateWorkload(world, actor, id, spec, beforeUpload);
 
 /** What holds only for a tenant's people. */
 function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
@@ -134,7 +134,13 @@ export const usedNameRefusal = (world: World, actor: Identity, name: string): Re
     ? reject("conflict", `the name ${name} is taken`, "choose another")
     : null;
 
-function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec, beforeUpload: boolean): Rejection | null {
+function validateWorkload(
+  world: World,
+  actor: Identity,
+  id: string,
+  spec: WorkloadSpec,
+  beforeUpload: boolean,
+): Rejection | null {
   const row = world.get(workloads, id)?.row;
   const faults = specFaults(spec);
   if (faults[0] !== undefined)
@@ -150,7 +156,7 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
   if (unfit !== null) return unfit;
   if (row === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
-  const tooNew = levelRefusal(world, spec);
+  const tooNew = checkFeatureLevel(world, spec);
   if (tooNew !== null) return tooNew;
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
   const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
@@ -159,7 +165,7 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
   return volumesRefusal(world, id, spec);
 }
 
-function levelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
+function checkFeatureLevel(world: World, spec: WorkloadSpec): Rejection | null {
   const level = featureLevelOf(world);
   const refuse = (needs: string): Rejection =>
     reject("feature_level", `${needs}, and this cluster is below it`, "see: aether cluster upgrade --help");

@@ -4,7 +4,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
-import { levelOfSpec } from "../spec/level.ts";
+import { specFeatureLevel } from "../spec/feature-level.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import { WorkloadDeclared, WorkloadRecovered, WorkloadRemoved, WorkloadStarted, WorkloadStopped } from "./events.ts";
@@ -21,7 +21,7 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
   wanted: (row): Desired => ({ spec: row.spec, state: desiredState(row) }),
   observed: ({ spec: _spec, ...observed }) => observed,
   row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
-  level: (wanted) => levelOfSpec((wanted as Desired).spec),
+  level: (wanted) => specFeatureLevel((wanted as Desired).spec),
   restore: (id, now, wanted) => {
     // A release that the cluster has is left to its service, which stops nothing that has traffic.
     if (now?.spec.service !== undefined) return [];

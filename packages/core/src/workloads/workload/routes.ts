@@ -9,10 +9,10 @@ import { Resources, WorkloadSpec } from "../spec/spec.ts";
 import * as commands from "./commands.ts";
 import { workloads } from "./state.ts";
 import { isRemoved } from "./transitions.ts";
-import { accountOf } from "../scheduler/ledger.ts";
+import { sumAccount } from "../scheduler/ledger.ts";
 import { serviceHint } from "../scheduler/owned.ts";
 import { InstanceShown, WorkloadShown, WorkloadSummary } from "../scheduler/shapes.ts";
-import { showInstance, showWorkload, summaryOf } from "../scheduler/show.ts";
+import { showInstance, showWorkload, summariseWorkload } from "../scheduler/show.ts";
 import { InstanceUsageShown } from "../scheduler/usage.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/visibility.ts";
 
@@ -55,7 +55,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
       show: (_rows, id, { query: { removed, tenant }, now, caller }, world) => {
         const workload = visibleWorkload(world, caller, id);
         if (workload === undefined || (tenant !== undefined && workload.row.spec.tenant !== tenant)) return undefined;
-        return isRemoved(workload.row.wanted) && removed !== "true" ? undefined : summaryOf(world, workload, now);
+        return isRemoved(workload.row.wanted) && removed !== "true" ? undefined : summariseWorkload(world, workload, now);
       },
     },
   }),
@@ -125,7 +125,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     query: consistency,
     success: NodeInstances,
     read: (world, { params: { name } }) => {
-      const { cpuMillis, memoryBytes, diskBytes } = accountOf(world, "node", name).reserved;
+      const { cpuMillis, memoryBytes, diskBytes } = sumAccount(world, "node", name).reserved;
       return {
         instances: world.by(placements, "node", name).map((each) => showInstance(world, each)),
         reserved: { cpuMillis, memoryBytes, diskBytes },

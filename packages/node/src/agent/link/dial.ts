@@ -5,7 +5,7 @@ import { agentAddressOf, sessionAlpn, sessionPath } from "@aether/core/internal/
 import { memberFrameBytesMax, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { WebSocket } from "ws";
-import { clusterOfMember, keysOf } from "./keys.ts";
+import { clusterOfMember, parsePublicKeys } from "./keys.ts";
 import type { AgentIdentity, DialEvents } from "../ports.ts";
 
 /** The id of the server's cluster, or why it is not believed. */
@@ -28,7 +28,7 @@ export function makeDial(key: string): (address: string, identity: AgentIdentity
       parsed = {
         cert,
         context: createSecureContext({ ca: [], cert, key, minVersion: "TLSv1.3" }),
-        caKeys: keysOf(ca),
+        caKeys: parsePublicKeys(ca),
       };
     const { context, caKeys } = parsed;
     const check: ServerCheck = (socket) => {
@@ -88,7 +88,7 @@ export function openLink(address: string, secureContext: SecureContext, check: S
     close();
     events.onClose(why);
   };
-  socket.on("error", (error: NodeJS.ErrnoException) => websocket === undefined && fail(causeOf(error)));
+  socket.on("error", (error: NodeJS.ErrnoException) => websocket === undefined && fail(explainError(error)));
   socket.once("secureConnect", () => {
     const clusterId = check(socket);
     if (clusterId instanceof Error) return fail(clusterId.message);
@@ -102,7 +102,7 @@ export function openLink(address: string, secureContext: SecureContext, check: S
     websocket.on("open", () => open && events.onOpen(clusterId));
     events.stream?.take(websocket);
     websocket.on("message", (data: Buffer, isBinary) => open && !isBinary && events.onFrame(data.toString()));
-    websocket.on("error", (error) => fail(causeOf(error)));
+    websocket.on("error", (error) => fail(explainError(error)));
     websocket.on("close", () => fail("the member closed the connection"));
   });
   return { send: (text) => websocket?.readyState === WebSocket.OPEN && websocket.send(text), close };
@@ -117,5 +117,5 @@ const causes: Readonly<Record<string, string>> = {
   ENETUNREACH: "there is no route to the host",
 };
 
-const causeOf = ({ code = "", message }: NodeJS.ErrnoException): string =>
+const explainError = ({ code = "", message }: NodeJS.ErrnoException): string =>
   causes[code] ?? (code.startsWith("ERR_SSL") ? `the TLS handshake failed (${code})` : message);

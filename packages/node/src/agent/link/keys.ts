@@ -32,11 +32,11 @@ export function makeToken(
 }
 
 /** The public keys of one or more certificates. */
-export const keysOf = (certificates: string): readonly KeyObject[] =>
+export const parsePublicKeys = (certificates: string): readonly KeyObject[] =>
   certificates.split(/(?=-----BEGIN )/).map((pem) => new X509Certificate(pem).publicKey);
 
 export const isSignedBy = (ca: string, statement: string, signature: string): boolean =>
-  keysOf(ca).some((key) => verify("sha256", Buffer.from(statement), key, Buffer.from(signature, "base64")));
+  parsePublicKeys(ca).some((key) => verify("sha256", Buffer.from(statement), key, Buffer.from(signature, "base64")));
 
 /** The cluster id of a member's certificate that one of these CAs signed; null for any other certificate. Dates are not judged. */
 export function clusterOfMember(certificate: X509Certificate, ...caKeys: KeyObject[]): string | null {

@@ -34,7 +34,7 @@ export function dialAddresses(named: readonly string[], { things }: View): reado
   return [...new Set([...others, ...members.flatMap(({ agentAddresses }) => agentAddresses)])];
 }
 
-export function ordersOf(view: View, name: string, leaseUntil: number): Orders {
+export function deriveOrders(view: View, name: string, leaseUntil: number): Orders {
   const generation = view.things["generation/current"] as { readonly settled: boolean } | undefined;
   return { view, carries: ownView(view, name)?.carries === true, settled: generation?.settled === true, leaseUntil };
 }

@@ -25,7 +25,7 @@ export async function* entryBatches(store: EventStore, { from, to, limit, thing 
     await readTurns.next();
     if (next < store.stats().historyFirst) throw overtaken(next);
     const found = await store.history(thing.slice(0, slash), thing.slice(slash + 1), next, left);
-    for (const run of runsOf(found)) yield* consecutive(store, run.from, Math.min(to, run.to));
+    for (const run of groupIntoRanges(found)) yield* consecutive(store, run.from, Math.min(to, run.to));
     left -= found.length;
     next = (found.at(-1) ?? to) + 1;
   }
@@ -42,7 +42,7 @@ async function* consecutive(store: EventStore, from: number, to: number): Batche
 }
 
 /** Neighbours are read together. */
-function runsOf(indexes: readonly number[]): readonly { from: number; to: number }[] {
+function groupIntoRanges(indexes: readonly number[]): readonly { from: number; to: number }[] {
   const runs: { from: number; to: number }[] = [];
   for (const index of indexes) {
     const last = runs.at(-1);

@@ -70,7 +70,7 @@ export async function sendEvents(store: EventStore, query: FeedQuery, res: Serve
   startFeed(res, store.applied, first);
   const writer = new PacedWriter(res);
   for await (const entries of entryBatches(store, { from, to: store.applied, limit: query.limit ?? feedLimitDefault, thing })) {
-    if (!(await writer.write(entries, lineOf))) return;
+    if (!(await writer.write(entries, formatLine))) return;
   }
   writer.end();
 }
@@ -101,7 +101,7 @@ export function followEvents(store: EventStore, query: FeedQuery, res: ServerRes
   const write = async (entries: readonly RecordedEntry[]): Promise<void> => {
     writing = true;
     left -= entries.length;
-    await writer.write(entries, lineOf);
+    await writer.write(entries, formatLine);
     await writer.flush();
     writing = false;
     if (left > 0) watch.resume();
@@ -121,7 +121,7 @@ export function followEvents(store: EventStore, query: FeedQuery, res: ServerRes
   return stop;
 }
 
-const lineOf = (entry: RecordedEntry): string => `${renderEntry(entry)}\n`;
+const formatLine = (entry: RecordedEntry): string => `${renderEntry(entry)}\n`;
 
 function startFeed(res: ServerResponse, index: number, first: number): void {
   res.writeHead(200, {

@@ -52,7 +52,7 @@ export function guardServer(server: Server, o: GuardOptions): void {
   // raw socket remember it.
   server.on("connection", (raw: Socket) => void raw.remoteAddress);
   server.on("tlsClientError", (error: NodeJS.ErrnoException, socket: TLSSocket) => {
-    const refused = judgeHandshake(error, socket);
+    const refused = classifyHandshakeError(error, socket);
     const raw = Reflect.get(socket, "_parent") as Socket | null | undefined;
     const address = socket.remoteAddress ?? raw?.remoteAddress ?? "";
     if (refused !== null) o.onRefused({ ...refused, address });
@@ -60,7 +60,7 @@ export function guardServer(server: Server, o: GuardOptions): void {
 }
 
 /** Null for a peer that merely hung up (a port scan, a TCP health check): nothing was asked, so nothing is refused. */
-function judgeHandshake(error: NodeJS.ErrnoException, socket: TLSSocket): Omit<RefusedConnection, "address"> | null {
+function classifyHandshakeError(error: NodeJS.ErrnoException, socket: TLSSocket): Omit<RefusedConnection, "address"> | null {
   // Node sets authorizationError and then drops the socket, which reaches us as a bare connection reset.
   const unauthorized = socket.authorizationError as Error | string | null | undefined;
   if (unauthorized !== null && unauthorized !== undefined) return { why: "foreignCa", detail: String(unauthorized) };

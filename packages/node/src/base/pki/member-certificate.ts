@@ -10,7 +10,7 @@ import { MemberTrust, pathOf, type NextKey, type TrustConfiguration as Configura
 import { OpenConnections } from "./open-connections.ts";
 import { reissue } from "./reissue.ts";
 import type { TlsMaterial } from "./tls.ts";
-import { validityOf } from "./validity.ts";
+import { checkValidity } from "./validity.ts";
 
 type Log = Record<"info" | "warn", (event: string, fields: Record<string, string>) => void>;
 
@@ -83,7 +83,7 @@ export class MemberCertificate implements TlsMaterial {
   follow(row: RotationRow): Promise<boolean> {
     return this.#inTurn(async () => {
       const isInPhase = await this.#trust.follow(row);
-      if (isInPhase) await this.#switch();
+      if (isInPhase) await this.#switchCertificate();
       return isInPhase;
     });
   }
@@ -100,7 +100,7 @@ export class MemberCertificate implements TlsMaterial {
     return done;
   }
 
-  async #switch(): Promise<void> {
+  async #switchCertificate(): Promise<void> {
     const current = new X509Certificate(this.certificate);
     const path = pathOf(this.#configuration.tls.certificate);
     if (path === null || this.nextKey === null || current.verify(new X509Certificate(this.ca).publicKey)) return;
@@ -114,7 +114,7 @@ export class MemberCertificate implements TlsMaterial {
     const path = pathOf(this.#configuration.tls.certificate);
     try {
       await this.#trust.load();
-      await this.#switch();
+      await this.#switchCertificate();
       if (path !== null) await this.#reload(path);
       await this.#renew(path);
       this.fault = null;
@@ -136,7 +136,7 @@ export class MemberCertificate implements TlsMaterial {
 
   async #renew(path: string | null): Promise<void> {
     const current = new X509Certificate(this.certificate);
-    if (validityOf(current, Date.now()) === "sound") return;
+    if (checkValidity(current, Date.now()) === "sound") return;
     this.#use(await reissue(await this.authority("shows"), current), "certificate-renewed");
     if (path === null) return;
     // A file that cannot be written costs one more renewal at the next start.

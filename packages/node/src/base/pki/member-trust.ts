@@ -4,7 +4,7 @@ import { readFile, rm } from "node:fs/promises";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
-import { duties, isRunning, phases, type Phase, type Side } from "@aether/core/internal/identity/rotation/transitions";
+import { phaseRoles, isRunning, phases, type Phase, type Side } from "@aether/core/internal/identity/rotation/transitions";
 import { caPin, casIn } from "./ca-bundle.ts";
 import { caKeyFile, caOfKey, deriveCaKey, type ClusterCa } from "./cluster-ca.ts";
 
@@ -50,7 +50,7 @@ export class MemberTrust {
   async keys(): Promise<readonly string[]> {
     const kept = this.#kept;
     if (kept === null) return [await this.#configuredKey()];
-    const { signs, trusts } = duties[kept.phase];
+    const { signs, trusts } = phaseRoles[kept.phase];
     return [signs, ...trusts.filter((side) => side !== signs)].map((side) => kept[side].key);
   }
 
@@ -58,7 +58,7 @@ export class MemberTrust {
     const kept = this.#kept;
     // While a rotation can be aborted, agents and people learn nothing of the new CA.
     const trusted = kept?.phase === "distributing" ? kept.previous.certificate : this.ca;
-    const key = kept === null ? await this.#configuredKey() : kept[duties[kept.phase][duty]].key;
+    const key = kept === null ? await this.#configuredKey() : kept[phaseRoles[kept.phase][duty]].key;
     return caOfKey(key, this.#configuration.cluster.name, trusted);
   }
 
@@ -112,7 +112,7 @@ export class MemberTrust {
 
   /** It was made with the CA that stays, perhaps from a file that still had both. */
   async #followWithoutKeys(row: RotationRow): Promise<boolean> {
-    const { trusts } = duties[row.phase];
+    const { trusts } = phaseRoles[row.phase];
     const gone = trusts.length === 2 ? null : row[trusts[0] === "next" ? "previous" : "next"].pin;
     const cas = casIn(this.ca);
     if (cas.slice(1).some((ca) => caPin(ca) === gone)) {
@@ -130,7 +130,7 @@ export class MemberTrust {
 
   /** The rotation file is written first and removed last, so a start after a crash repeats this. */
   async #enter(kept: Kept): Promise<void> {
-    const { shows, trusts } = duties[kept.phase];
+    const { shows, trusts } = phaseRoles[kept.phase];
     const { tls, fleet } = this.#configuration;
     [this.#kept, this.#written] = [kept, null];
     this.ca = trusts.map((side) => kept[side].certificate).join("");
@@ -175,7 +175,7 @@ async function writeIfOther(path: string | null, text: string, mode: number): Pr
 function isLeftOver({ phase, previous, next }: Kept, configured: string): boolean {
   const pins = casIn(configured).map(caPin);
   if (pins.includes(caPin(previous.certificate))) return false;
-  return duties[phase].shows === "previous" || pins.join() !== caPin(next.certificate);
+  return phaseRoles[phase].shows === "previous" || pins.join() !== caPin(next.certificate);
 }
 
 function isKeyOf(certificate: string, key: string): boolean {

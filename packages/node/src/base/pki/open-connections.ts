@@ -21,7 +21,7 @@ export class OpenConnections {
   add(socket: TLSSocket): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
-    if (performance.now() < this.#checksUntil) closeUnlessOf(casIn(this.#trusted()), socket);
+    if (performance.now() < this.#checksUntil) closeUnlessIssuedBy(casIn(this.#trusted()), socket);
   }
 
   /** Closes those whose peer has shown a certificate of no CA that counts. */
@@ -29,13 +29,13 @@ export class OpenConnections {
     const cas = casIn(this.#trusted());
     this.#checksUntil = performance.now() + lateMs;
     for (const [at, socket] of [...this.#sockets].entries()) {
-      closeUnlessOf(cas, socket);
+      closeUnlessIssuedBy(cas, socket);
       if (at % checksPerTurn === 0) await yieldTurn();
     }
   }
 }
 
-function closeUnlessOf(cas: readonly X509Certificate[], socket: TLSSocket): void {
+function closeUnlessIssuedBy(cas: readonly X509Certificate[], socket: TLSSocket): void {
   const shown = socket.destroyed ? undefined : socket.getPeerX509Certificate();
   if (shown !== undefined && issuerIn(cas, shown) === undefined) socket.destroy();
 }

@@ -1,5 +1,5 @@
 /** Whom this member refuses although the CA signed their certificate, by the rows that it has applied. */
-import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { loginRefusal } from "@aether/core/internal/identity/login/view";
@@ -35,7 +35,7 @@ export class Revocations {
 
   refusalOf({ name, role, issue = 0 }: Pick<PeerIdentity, "name" | "role" | "issue">): Rejection | null {
     const agent = role === "agent" ? this.#world?.get(agents, name)?.row : undefined;
-    if (agent !== undefined && standingOf(agent) !== "active")
+    if (agent !== undefined && agentLifecycle(agent) !== "active")
       return reject("unauthenticated", `node ${name} was revoked or has left`);
     if (loginIdOf(name) !== undefined) return loginRefusal(this.#world, name, issue, Date.now());
     return isPersonRole(role) ? accessRefusal(name, issue, this.#rows.get(name), Date.now()) : null;

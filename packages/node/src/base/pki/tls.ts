@@ -85,7 +85,7 @@ export function clientTls(m: TlsMaterial, expected: ExpectedServer): ClientTlsOp
     rejectUnauthorized: true,
     servername: "",
     checkServerIdentity: (_host, certificate) => {
-      const refusal = judgeServer(new X509Certificate(certificate.raw), expected);
+      const refusal = verifyServerIdentity(new X509Certificate(certificate.raw), expected);
       return refusal === null ? undefined : new ServerRefused(refusal);
     },
   };
@@ -122,7 +122,7 @@ export class ServerRefused extends Error {
   }
 }
 
-function judgeServer(certificate: X509Certificate, expected: ExpectedServer): IdentityRefusal | null {
+function verifyServerIdentity(certificate: X509Certificate, expected: ExpectedServer): IdentityRefusal | null {
   const who = readIdentity(certificate, expected.clusterId, expected.isRevoked ?? nobodyRevoked, Date.now());
   if (isRefusal(who)) return who;
   const role = expected.role ?? "member";

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { readIdentity } from "./certificate-identity.ts";
 import { deriveCa, type ClusterCa } from "./cluster-ca.ts";
 import { reissue } from "./reissue.ts";
-import { hostsOf, lifetimeDays, validityOf } from "./validity.ts";
+import { hostsOf, lifetimeDays, checkValidity } from "./validity.ts";
 
 const clusterId = "0123456789abcdef0123456789abcdef";
 const dayMs = 86_400_000;
@@ -16,7 +16,7 @@ describe("a certificate", () => {
       (await ca.issue({ clusterId, role: "operator", name: "ann", hosts: [], days: 300 })).certificate,
     );
     const now = Date.now();
-    const at = (days: number) => validityOf(leaf, now + days * dayMs);
+    const at = (days: number) => checkValidity(leaf, now + days * dayMs);
     expect([-1, 0, 199, 201, 299, 301].map(at)).toEqual(["notYet", "sound", "sound", "due", "due", "expired"]);
   });
 

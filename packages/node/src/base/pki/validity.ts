@@ -7,7 +7,7 @@ export type Validity = "sound" | "due" | "expired" | "notYet";
 const dayMs = 86_400_000;
 
 /** `now`: Unix milliseconds. */
-export function validityOf(certificate: X509Certificate, now: number): Validity {
+export function checkValidity(certificate: X509Certificate, now: number): Validity {
   const [from, until] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
   if (now < from) return "notYet";
   if (now >= until) return "expired";
@@ -15,7 +15,7 @@ export function validityOf(certificate: X509Certificate, now: number): Validity 
 }
 
 export const isValidAt = (certificate: X509Certificate, now: number): boolean =>
-  ["sound", "due"].includes(validityOf(certificate, now));
+  ["sound", "due"].includes(checkValidity(certificate, now));
 
 /** Whole days from issue to end, as they were asked for: the hour before the issue does not count. */
 export function lifetimeDays(certificate: X509Certificate): number {

@@ -6,7 +6,7 @@
 import { writeFileSync } from "node:fs";
 import type { LogTail } from "./log-tail.ts";
 
-export type Level = "info" | "warn" | "error";
+export type LogLevel = "info" | "warn" | "error";
 export type Fields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 export interface Log {
@@ -21,7 +21,7 @@ export interface Log {
 const valueCharsMax = 2_000;
 
 /** Renders one line without its line end. Pure, so that the format has tests. */
-export function renderLine(at: Date, level: Level, event: string, fields: Fields): string {
+export function renderLine(at: Date, level: LogLevel, event: string, fields: Fields): string {
   let line = `${at.toISOString()} ${level} ${event}`;
   for (const [key, value] of Object.entries(fields)) {
     if (value === undefined) continue;
@@ -38,7 +38,7 @@ function renderValue(value: string | number | boolean | null): string {
 
 /** A log that hands each line to `write`; `now` gives the time of a line. */
 export function makeLog(write: (line: string) => void, now: () => Date, base: Fields = {}): Log {
-  const emit = (level: Level, event: string, fields: Fields = {}): void =>
+  const emit = (level: LogLevel, event: string, fields: Fields = {}): void =>
     write(renderLine(now(), level, event, { ...base, ...fields }));
   return {
     info: (event, fields) => emit("info", event, fields),

@@ -1,5 +1,5 @@
 /** The first frame of a connection: who may join, who gets a session, and who only a new certificate. */
-import { agentLevelOldest } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevelOldest } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { successionStatement, type Frame, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
 import { JoinAgent } from "@aether/core/internal/cluster/agent/commands";
@@ -58,11 +58,11 @@ export function rowRefusal(row: AgentRow | undefined, { name, digest }: AgentCer
   return row.left ? { reason: "left", message: `node ${name} has left the cluster`, hint, retryMs } : null;
 }
 
-export function levelRefusal({ level }: Frame<"hello">): Refusal | null {
-  if (level >= agentLevelOldest) return null;
+export function checkFeatureLevel({ level }: Frame<"hello">): Refusal | null {
+  if (level >= agentFeatureLevelOldest) return null;
   return {
     reason: "feature_level",
-    message: `this agent reads level ${level}, and ${agentLevelOldest} is needed`,
+    message: `this agent reads level ${level}, and ${agentFeatureLevelOldest} is needed`,
     hint: "upgrade the agent",
     retryMs,
   };

@@ -1,7 +1,7 @@
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { expect, it } from "vitest";
 import { keyDigest, makeKey } from "../../agent/link/keys.ts";
-import { agentKeyOf } from "./authority.ts";
+import { toAgentKey } from "./authority.ts";
 
 it("an agent's key is encoded as OpenSSL does it, also with a leading zero or on another curve", () => {
   const keys = [
@@ -16,5 +16,5 @@ it("an agent's key is encoded as OpenSSL does it, also with a leading zero or on
     y: "3Fe8SE84Ylqe11h1dtJ4ZdI4RnqJjhzRE-Y1w8qePSQ",
   };
   for (const key of [...keys, createPublicKey({ format: "jwk", key: leadingZero })])
-    expect(agentKeyOf(key)).toEqual({ digest: keyDigest(key), publicKey: key.export({ type: "spki", format: "pem" }) });
+    expect(toAgentKey(key)).toEqual({ digest: keyDigest(key), publicKey: key.export({ type: "spki", format: "pem" }) });
 });

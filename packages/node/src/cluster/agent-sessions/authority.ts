@@ -7,7 +7,7 @@ import { certificateDays, type AgentKey, type Authority } from "./ports.ts";
 const p256Head = Buffer.from("3059301306072a8648ce3d020106082a8648ce3d03010703420004", "hex");
 
 /** Runs for each handshake, so it avoids OpenSSL 3's slow DER and PEM encoders. */
-export function agentKeyOf(key: KeyObject): AgentKey {
+export function toAgentKey(key: KeyObject): AgentKey {
   const { x, y } = isP256(key) ? key.export({ format: "jwk" }) : {};
   const der =
     x === undefined || y === undefined
@@ -30,7 +30,7 @@ export function keepAuthority(
 ): () => Promise<Authority> {
   let kept: Promise<Authority> | null = null;
   let keptVersion: unknown;
-  const authorityOf = (ca: ClusterCa): Authority => ({
+  const createAuthority = (ca: ClusterCa): Authority => ({
     ca: ca.trusted ?? ca.certificate,
     readRequest,
     certify: (name, publicKey) => ca.certify({ clusterId, role: "agent", name, hosts: [], days: certificateDays }, publicKey),
@@ -38,7 +38,7 @@ export function keepAuthority(
   });
   return () => {
     if (keptVersion !== version()) [kept, keptVersion] = [null, version()];
-    return (kept ??= open().then(authorityOf, (error: Error) => {
+    return (kept ??= open().then(createAuthority, (error: Error) => {
       kept = null;
       throw new Error(`this member cannot sign certificates: ${error.message}`);
     }));
@@ -50,7 +50,7 @@ async function readRequest(pem: string): Promise<AgentKey | null> {
   try {
     const request = new x509.Pkcs10CertificateRequest(pem);
     const key = createPublicKey({ key: Buffer.from(request.publicKey.rawData), type: "spki", format: "der" });
-    return isP256(key) && (await request.verify()) ? agentKeyOf(key) : null;
+    return isP256(key) && (await request.verify()) ? toAgentKey(key) : null;
   } catch {
     return null;
   }

@@ -14,7 +14,7 @@ interface Rendered {
 }
 
 /** The first that knows the frame. */
-const broadcastLevel = 4;
+const broadcastFeatureLevel = 4;
 /** Of whole frames. When thousands of agents dial at once, their views, heartbeats and Raft come first. */
 const [bytesPerMs, burstMs] = [32_000, 20];
 
@@ -22,7 +22,7 @@ export class Broadcast {
   readonly #world: World;
   readonly #nouns: ReadonlyMap<string, Noun>;
   readonly #timers: Pick<Clock, "now" | "after">;
-  readonly #levels = new Map<number, Rendered>();
+  readonly #byFeatureLevel = new Map<number, Rendered>();
   readonly #readers = new Set<Reader>();
   /** They get changes already, but have not had the whole. */
   readonly #waiting = new Set<Reader>();
@@ -36,7 +36,7 @@ export class Broadcast {
   }
 
   add(reader: Reader): void {
-    if (reader.level < broadcastLevel) return;
+    if (reader.level < broadcastFeatureLevel) return;
     this.#renderedAt(reader.level);
     this.#readers.add(reader);
     this.#waiting.add(reader);
@@ -47,7 +47,7 @@ export class Broadcast {
     this.#readers.delete(reader);
     this.#waiting.delete(reader);
     if (this.#readers.size > 0) return;
-    this.#levels.clear();
+    this.#byFeatureLevel.clear();
     this.#cancelPause?.();
     this.#cancelPause = undefined;
   }
@@ -55,14 +55,15 @@ export class Broadcast {
   /** Null: anything may have changed. */
   applied(changed: Iterable<string> | null): void {
     if (changed === null) {
-      this.#levels.clear();
+      this.#byFeatureLevel.clear();
       for (const reader of this.#readers) this.#waiting.add(reader);
-    } else if (this.#levels.size > 0) this.#sendChanges([...changed].filter((thing) => this.#nounOf(thing) !== undefined));
+    } else if (this.#byFeatureLevel.size > 0)
+      this.#sendChanges([...changed].filter((thing) => this.#nounOf(thing) !== undefined));
     this.#sendWhole();
   }
 
   #sendChanges(changed: readonly string[]): void {
-    for (const [level, known] of this.#levels) {
+    for (const [level, known] of this.#byFeatureLevel) {
       const [things, removed] = [new Array<string>(), new Array<string>()];
       for (const thing of changed) {
         const text = this.#render(thing, level);
@@ -99,9 +100,9 @@ export class Broadcast {
   }
 
   #renderedAt(level: number): Rendered {
-    let known = this.#levels.get(level);
+    let known = this.#byFeatureLevel.get(level);
     if (known !== undefined) return known;
-    this.#levels.set(level, (known = { texts: new Map(), whole: null }));
+    this.#byFeatureLevel.set(level, (known = { texts: new Map(), whole: null }));
     for (const noun of this.#nouns.values())
       for (const { id } of this.#world.all(noun)) {
         const text = this.#render(`${noun.name}/${id}`, level);

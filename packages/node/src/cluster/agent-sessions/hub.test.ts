@@ -1,5 +1,5 @@
 /** The rules of docs/internals/cluster/agents.md, between the real agent and the real hub. Heartbeats and leases are in liveness.test.ts. */
-import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { MemberFrame, Succession } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { successionStatement } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
@@ -115,7 +115,7 @@ describe("a view", () => {
 describe("mixed versions", () => {
   it("a thing that needs a newer agent is refused by name, and what ran stays", async () => {
     await place("web", "box");
-    await place("web", "box", "v2", agentLevel + 1);
+    await place("web", "box", "v2", agentFeatureLevel + 1);
     box.restart();
     await pass(100);
     expect([box.jobs, box.row?.report?.state.refused]).toEqual([{ "job/web": "v1" }, ["job/web"]]);
@@ -128,7 +128,7 @@ describe("mixed versions", () => {
     await line.say({ t: "later" });
     await line.say({ t: "beat", n: 1, later: true });
     await pass(1_000);
-    expect(line.frames).toMatchObject([{ t: "view", level: agentLevel }, { t: "broadcast" }, { t: "confirmed" }]);
+    expect(line.frames).toMatchObject([{ t: "view", level: agentFeatureLevel }, { t: "broadcast" }, { t: "confirmed" }]);
   });
 
   it("an agent that is too old is told so", async () => {

@@ -13,7 +13,7 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { Epoch } from "@aether/core/internal/kernel/view";
-import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
+import { isOutdated, join, checkFeatureLevel, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
 import { Broadcast } from "./broadcast.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { Questions } from "./questions.ts";
@@ -46,7 +46,7 @@ const thirdOfLifeMs = (certificateDays * 86_400_000) / 3;
 const renewAgainMs = 600_000;
 const generationThing = `${generations.name}/${generationId}`;
 
-const newLevel: Refusal = { reason: "not_ready", message: "the feature level has changed", hint: "" };
+const featureLevelChanged: Refusal = { reason: "not_ready", message: "the feature level has changed", hint: "" };
 const violation = (message: string): Refusal => ({ reason: "invalid", message, hint: "" });
 
 export class Hub {
@@ -63,7 +63,7 @@ export class Hub {
   #tick = 0;
   /** The cluster's row, and its feature level when the open sessions began. */
   #clusterThing = "";
-  #level = 0;
+  #featureLevel = 0;
   /** Of the views in open sessions. */
   #epoch: Epoch = { generation: 0, index: 0 };
 
@@ -135,7 +135,9 @@ export class Hub {
     if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
     if (!this.#connections.has(connection)) return;
     const refusal =
-      rowRefusal(p.store.world.get(agents, certificate.name)?.row, certificate) ?? levelRefusal(hello) ?? timeScaleRefusal(hello);
+      rowRefusal(p.store.world.get(agents, certificate.name)?.row, certificate) ??
+      checkFeatureLevel(hello) ??
+      timeScaleRefusal(hello);
     if (refusal !== null && refusal.reason !== "left")
       p.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
     if (refusal !== null) return refuse(link, refusal);
@@ -153,7 +155,7 @@ export class Hub {
       link,
       certificate,
       boot: hello.boot,
-      level: Math.min(hello.level, this.#level),
+      level: Math.min(hello.level, this.#featureLevel),
       sent: new Map(),
       renewAt: until - thirdOfLifeMs,
       holdsName: false,
@@ -244,8 +246,9 @@ export class Hub {
     const generation = currentGeneration(world)?.generation ?? 0;
     if (generation !== this.#epoch.generation) for (const { link } of this.#sessions.values()) refuse(link, noGeneration);
     const cluster = theCluster(world);
-    if (cluster?.row.featureLevel !== this.#level) for (const { link } of this.#sessions.values()) refuse(link, newLevel);
-    [this.#clusterThing, this.#level] = [`cluster/${cluster?.id}`, cluster?.row.featureLevel ?? 0];
+    if (cluster?.row.featureLevel !== this.#featureLevel)
+      for (const { link } of this.#sessions.values()) refuse(link, featureLevelChanged);
+    [this.#clusterThing, this.#featureLevel] = [`cluster/${cluster?.id}`, cluster?.row.featureLevel ?? 0];
     this.#epoch = { generation, index: applied };
     return generation > 0;
   }

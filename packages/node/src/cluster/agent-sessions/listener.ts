@@ -14,7 +14,7 @@ import { WebSocketServer, type WebSocket } from "ws";
 import { caPin, casIn } from "../../base/pki/ca-bundle.ts";
 import { isRefusal, readIdentity, type RefusalReason } from "../../base/pki/certificate-identity.ts";
 import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
-import { agentKeyOf } from "./authority.ts";
+import { toAgentKey } from "./authority.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import type { Hub } from "./hub.ts";
 import type { AgentCertificate, SessionPorts } from "./ports.ts";
@@ -132,7 +132,7 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
     socket.on("error", () => socket.destroy());
     const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
     if (hasChanged()) cas = casOf(o.tls);
-    const certificate = certificateOf(socket, cas);
+    const certificate = readPeerCertificate(socket, cas);
     if (typeof certificate === "string") {
       o.onRefused(`connect: ${certificate}`, "", address);
       return void socket.destroy();
@@ -141,7 +141,7 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
     const timer = setTimeout(() => socket.destroy(), upgradeMs).unref();
     awaited.set(socket, (websocket) => {
       clearTimeout(timer);
-      const accepted = o.hub.accept(linkOf(websocket), certificate, address);
+      const accepted = o.hub.accept(createLink(websocket), certificate, address);
       websocket.on("message", (data: Buffer, isBinary) => isBinary || accepted.onFrame(data.toString()));
       websocket.on("error", () => websocket.terminate()).once("close", () => accepted.onClose());
     });
@@ -153,7 +153,7 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
 
 const casOf = ({ ca }: TlsMaterial) => casIn(ca).map((one) => ({ key: one.publicKey, pin: caPin(one) }));
 
-function certificateOf(socket: TLSSocket, cas: ReturnType<typeof casOf>): AgentCertificate | null | RefusalReason {
+function readPeerCertificate(socket: TLSSocket, cas: ReturnType<typeof casOf>): AgentCertificate | null | RefusalReason {
   const shown = socket.getPeerX509Certificate();
   if (shown === undefined) return null;
   // OpenSSL names only one fault: "expired" does not say that the signature is good.
@@ -164,7 +164,7 @@ function certificateOf(socket: TLSSocket, cas: ReturnType<typeof casOf>): AgentC
   if (who.role !== "agent") return "wrongRole";
   const { name, clusterId } = who;
   return {
-    ...agentKeyOf(shown.publicKey),
+    ...toAgentKey(shown.publicKey),
     name,
     clusterId,
     issuer: issuer.pin,
@@ -173,7 +173,7 @@ function certificateOf(socket: TLSSocket, cas: ReturnType<typeof casOf>): AgentC
   };
 }
 
-const linkOf = (websocket: WebSocket): Link => ({
+const createLink = (websocket: WebSocket): Link => ({
   send: (text) => (websocket.bufferedAmount > memberFrameBytesMax ? websocket.terminate() : websocket.send(text)),
   close: () => {
     websocket.close();

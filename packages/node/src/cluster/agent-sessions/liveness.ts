@@ -1,7 +1,7 @@
 /** The leader's side of heartbeats: it confirms them, renews leases, and turns silence into events. */
 import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { CompleteHandover, contactsMax, RecordAgentContact } from "@aether/core/internal/cluster/agent/commands";
-import { agents, isJudged, type AgentRow } from "@aether/core/internal/cluster/agent/state";
+import { agents, isMonitored, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import { isFencedOff } from "@aether/core/internal/fencing/fence/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
@@ -78,7 +78,7 @@ class Term {
   readonly #handovers = new Map<string, { readonly since: number; readonly at: number }>();
   #countsFrom = 0;
   #grantedAt = 0;
-  #judgedAt: number | null = null;
+  #evaluatedAt: number | null = null;
 
   constructor(p: LivenessPorts, context: ControllerContext, outageMs: number) {
     this.#p = p;
@@ -115,7 +115,7 @@ class Term {
   judge(wakeup: Wakeup): readonly Command[] {
     const now = this.#p.timers.now();
     // A leader that stood still has heard nobody meanwhile.
-    if (now - (this.#judgedAt ?? now) > confirmMs) this.#grant(now - (this.#judgedAt ?? now));
+    if (now - (this.#evaluatedAt ?? now) > confirmMs) this.#grant(now - (this.#evaluatedAt ?? now));
     const known = this.#heard.size;
     this.#track(wakeup, now);
     // A restore brings a whole fleet, which has yet to dial.
@@ -125,7 +125,7 @@ class Term {
     const returned = [...this.#returned].filter((name) => !this.#losing.has(name)).slice(0, contactsMax);
     for (const name of returned) this.#returned.delete(name);
     for (const [name, { at }] of this.#relays) if (now - at > relaySilentMs) this.#relays.delete(name);
-    this.#judgedAt = this.#heard.size > 0 ? now : null;
+    this.#evaluatedAt = this.#heard.size > 0 ? now : null;
     if (this.#heard.size + this.#handovers.size > 0) this.#context.wakeIn(relayMs);
     return [
       ...this.#handedOver(now),
@@ -182,7 +182,7 @@ class Term {
   /** Undefined for one that nobody listens for. */
   #rowOf(name: string): AgentRow | undefined {
     const row = this.#context.world.get(agents, name)?.row;
-    return row !== undefined && isJudged(row) ? row : undefined;
+    return row !== undefined && isMonitored(row) ? row : undefined;
   }
 
   /** One entry a pass, so that a whole fleet falling silent does not stall the members. That entry wakes the next pass. */

@@ -6,7 +6,7 @@ import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
-import { holds, lookAt, type PeerCopy } from "./copies.ts";
+import { holds, listCopies, type PeerCopy } from "./copies.ts";
 import { mirror } from "./mirror.ts";
 import type { RepositoryHome } from "./repository-home.ts";
 
@@ -97,7 +97,7 @@ export class CatchUp {
   async #round(): Promise<Behind | null> {
     const commit = await this.#lacks();
     if (commit === null) return null;
-    const seen = await lookAt(this.#o.peers());
+    const seen = await listCopies(this.#o.peers());
     // the writer's may have gone on already, and what it went on from is in it
     const writers = seen.filter(({ listing }) => listing?.writes === true);
     const holders = seen.filter(({ listing }) => listing?.head === commit);

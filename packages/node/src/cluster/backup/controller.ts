@@ -15,7 +15,7 @@ import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import { backupFault } from "./fault.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
-import { holdersOf, settleLine, type PeerCopy } from "./copies.ts";
+import { findHolders, settleLine, type PeerCopy } from "./copies.ts";
 import type { RepositoryHome } from "./repository-home.ts";
 import { BackOff } from "../runner/back-off.ts";
 import { BackupSchedule, causes } from "./schedule.ts";
@@ -60,12 +60,12 @@ const failedMs = [5_000, 300_000] as const;
 const mirrorFailedMs = [1_000, 60_000] as const;
 const holdersMs = 10_000;
 /** Between two looks at who holds a commit, and at the leader while a backup is asked for. Looks begin close together and come apart. */
-const looksMs = [20, 250] as const;
+const pollsMs = [20, 250] as const;
 /** Between two looks at a leader that has nothing newer while nothing is asked for, as one that settles. */
-const idleLooksMs = [250, 5_000] as const;
+const idlePollsMs = [250, 5_000] as const;
 /** How long a new leader looks for the newest commit that was recorded. */
 export const settlingMs = 60_000;
-const settleLookMs = 250;
+const settlePollMs = 250;
 /** Least time until a pass that this controller asks for, while no backup is requested. */
 const passMs = 200;
 /** Between two checks whether a staged restore has been abandoned. */
@@ -100,8 +100,8 @@ export class BackupController {
   #tried = 0;
   #nextMirror = Number.NEGATIVE_INFINITY;
   /** How far apart the looks at this leader are, for what the rows say is asked for and recorded. */
-  #looks = { at: "", ms: 0 };
-  #said = "";
+  #pollInterval = { at: "", ms: 0 };
+  #lastLogged = "";
   /** Of the newest entry that the schedule has not been told of. */
   #appliedAt: number | null = null;
   #wakeIn: (ms: number) => void = () => undefined;
@@ -133,7 +133,7 @@ export class BackupController {
     if (state !== "leader" || this.#leading?.term !== term) await this.#endLeading();
     await (state === "leader" ? this.#lead() : this.#follow());
     const at = this.#leading === null ? this.#nextFollowAt() : this.#nextLeadAt(this.#leading);
-    wakeIn(Math.max(this.busy ? looksMs[0] : passMs, at - this.#o.now()));
+    wakeIn(Math.max(this.busy ? pollsMs[0] : passMs, at - this.#o.now()));
   }
 
   #nextLeadAt({ settled, writer, schedule }: Leading): number {
@@ -213,7 +213,7 @@ export class BackupController {
     const patient = now() - leading.since < settlingMs;
     const settled = await home.exclusive(() => settleLine(home, last, peers(), patient));
     if (settled === null) {
-      await this.#o.pause(settleLookMs);
+      await this.#o.pause(settlePollMs);
       return false;
     }
     if (settled !== "") this.#o.log.warn("backup-line", { why: settled });
@@ -275,8 +275,8 @@ export class BackupController {
   async #awaitHolders(commit: string): Promise<readonly string[]> {
     const { store, peers, now, pause } = this.#o;
     const until = now() + holdersMs;
-    for (let ms: number = looksMs[0]; ; ms = Math.min(2 * ms, looksMs[1])) {
-      const { holders, quorum } = await holdersOf(store, commit, peers());
+    for (let ms: number = pollsMs[0]; ; ms = Math.min(2 * ms, pollsMs[1])) {
+      const { holders, quorum } = await findHolders(store, commit, peers());
       if (quorum || now() >= until || this.stopped || store.role.state !== "leader") return holders;
       await pause(ms);
     }
@@ -303,25 +303,25 @@ export class BackupController {
       const leader = peers().find(({ member }) => member === store.role.leader);
       if (leader === undefined) return;
       const changed = await this.#mirrorFrom(leader.source);
-      this.#nextMirror = now() + (changed ? looksMs[1] : this.#untilNextLook(open, last));
+      this.#nextMirror = now() + (changed ? pollsMs[1] : this.#untilNextPoll(open, last));
       this.#mirrorFailed.done();
-      this.#said = "";
+      this.#lastLogged = "";
     } catch (error) {
       this.#head = undefined;
       this.#mirrorFailed.failed(now());
       const { why, hint } = backupFault(error, home.dir);
-      if (why !== this.#said) log.warn("backup-mirror", { why, hint });
-      this.#said = why;
+      if (why !== this.#lastLogged) log.warn("backup-mirror", { why, hint });
+      this.#lastLogged = why;
     }
   }
 
   /** The leader had nothing newer. */
-  #untilNextLook(open: BackupRequest | null, last: BackupReceipt | null): number {
-    const [least, most] = open === null ? idleLooksMs : looksMs;
+  #untilNextPoll(open: BackupRequest | null, last: BackupReceipt | null): number {
+    const [least, most] = open === null ? idlePollsMs : pollsMs;
     const { leader, term } = this.#o.store.role;
     const at = [open?.index, last?.index, leader, term].join();
-    this.#looks = { at, ms: this.#looks.at === at ? Math.min(2 * this.#looks.ms, most) : least };
-    return this.#looks.ms;
+    this.#pollInterval = { at, ms: this.#pollInterval.at === at ? Math.min(2 * this.#pollInterval.ms, most) : least };
+    return this.#pollInterval.ms;
   }
 
   /** Null as well for a repository that cannot be read: the mirror sees to it. */

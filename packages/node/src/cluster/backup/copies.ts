@@ -20,16 +20,16 @@ const unrecordedMax = 1_000;
 export type Seen = { readonly peer: PeerCopy; readonly listing: RepositoryListing | null };
 
 /** What each holds; null for those that do not answer. */
-export const lookAt = (peers: readonly PeerCopy[]): Promise<readonly Seen[]> =>
+export const listCopies = (peers: readonly PeerCopy[]): Promise<readonly Seen[]> =>
   Promise.all(peers.map(async (peer) => ({ peer, listing: await peer.source.listing().catch(() => null) })));
 
 /** Nodes whose repository is at the commit, this one's included, and whether the voters among them are a quorum. */
-export async function holdersOf(
+export async function findHolders(
   { world, membership, role }: Pick<EventStore, "world" | "membership" | "role">,
   commit: string,
   peers: readonly PeerCopy[],
 ): Promise<{ readonly holders: readonly string[]; readonly quorum: boolean }> {
-  const seen = await lookAt(peers);
+  const seen = await listCopies(peers);
   const members = new Set([role.leader, ...seen.flatMap(({ peer, listing }) => (listing?.head === commit ? [peer.member] : []))]);
   const most = (voters: readonly NodeId[]): boolean =>
     voters.filter((voter) => members.has(voter)).length > Math.floor(voters.length / 2);
@@ -49,7 +49,7 @@ export async function settleLine(
   patient: boolean,
 ): Promise<string | null> {
   if (last === null || (await holds(home, last))) return "";
-  const seen = await lookAt(peers);
+  const seen = await listCopies(peers);
   let fault = "";
   for (const { peer, listing } of seen) {
     if (listing?.head !== last) continue;

@@ -43,13 +43,13 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
   const own = await ownHead(home);
   const { head } = listing;
   if (head === null) return { head: own === damaged ? null : own, bytes: 0, aside: null };
-  if (own === damaged) return mirrorAnew(home, source, listing);
+  if (own === damaged) return mirrorFromScratch(home, source, listing);
   const bytes = await fetchMissing(home.packs, source, listing);
   const repository = await home.repository();
   const lost = await checkFetched(repository, own, head);
   if (lost) {
-    const anew = await mirrorAnew(home, source, listing);
-    return { ...anew, bytes: bytes + anew.bytes };
+    const again = await mirrorFromScratch(home, source, listing);
+    return { ...again, bytes: bytes + again.bytes };
   }
   if (listing.shallow !== "") await replaceFile(home.root, "shallow", listing.shallow);
   if (own !== head) await repository.moveHead(own, head);
@@ -58,7 +58,7 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
   return { head, bytes, aside: null };
 }
 
-async function mirrorAnew(home: RepositoryHome, source: MirrorSource, listing: RepositoryListing): Promise<Mirrored> {
+async function mirrorFromScratch(home: RepositoryHome, source: MirrorSource, listing: RepositoryListing): Promise<Mirrored> {
   const aside = await home.moveAside();
   return { ...(await mirror(home, source, listing)), aside };
 }

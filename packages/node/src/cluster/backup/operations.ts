@@ -31,7 +31,7 @@ type Answer<S extends { readonly Type: unknown }> = Promise<S["Type"] | Rejectio
 const readingsMax = 8;
 /** How long a backup may take that somebody waits for. */
 const takenMs = 290_000;
-const takenLookMs = 50;
+const takenPollMs = 50;
 
 /** How long a request waits for what this node has to fetch before it can answer. */
 const fetchMs = 6_000;
@@ -227,7 +227,7 @@ export async function triggerBackup(d: BackupDeps, asked: Asked, cause: string):
     }
     if (failed !== null && failed.request >= requested.index)
       return reject("not_ready", `the backup was not written: ${failed.why}`, failed.hint);
-    await new Promise((resume) => setTimeout(resume, takenLookMs));
+    await new Promise((resume) => setTimeout(resume, takenPollMs));
   }
   const message = `asked for at index ${requested.index}, and neither written nor failed within ${takenMs / 1_000} s`;
   return reject("deadline", message, "aether backup list shows it when it is there");

@@ -12,7 +12,7 @@ export interface BackupPort {
 }
 
 export function backupControllers(port: BackupPort): readonly NodeController[] {
-  const controllerOf = (pass: keyof BackupPasses, watches: readonly string[]): NodeController => ({
+  const createController = (pass: keyof BackupPasses, watches: readonly string[]): NodeController => ({
     name: `backup-${pass}`,
     watches,
     runsOn: "member",
@@ -21,5 +21,5 @@ export function backupControllers(port: BackupPort): readonly NodeController[] {
       return { reconcile: () => port.current.passes[pass](wakeIn).then(() => []), stop: () => unsubscribe?.() };
     },
   });
-  return [controllerOf("write", ["backup", "cluster", "restoration"]), controllerOf("push", ["backup"])];
+  return [createController("write", ["backup", "cluster", "restoration"]), createController("push", ["backup"])];
 }

@@ -1,7 +1,7 @@
 /** Differences and plans as the API shows them: counted, the first ones field by field, and a digest over all of it. */
 import { createHash } from "node:crypto";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
-import { changesOf, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/internal/cluster/backup-format/plan";
+import { diffFields, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/internal/cluster/backup-format/plan";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { jsonEqual } from "@aether/core/internal/kernel/json";
@@ -40,12 +40,12 @@ export async function differencesToState(
       was.delete(`${noun}/${id}`);
       const to = codec.wanted(stored.row);
       if (from !== undefined && jsonEqual(from, to)) unchanged++;
-      else things.push({ noun, id, kind: from === undefined ? "created" : "changed", fields: changesOf(from, to, "") });
+      else things.push({ noun, id, kind: from === undefined ? "created" : "changed", fields: diffFields(from, to, "") });
     }
   }
   for (const { noun, id, wanted } of was.values()) {
     if (readTurns.due) await readTurns.next();
-    things.push({ noun, id, kind: "removed", fields: changesOf(wanted, undefined, "") });
+    things.push({ noun, id, kind: "removed", fields: diffFields(wanted, undefined, "") });
   }
   return { things: await orderInTurns(registry, things), kept: [], unchanged };
 }
@@ -59,7 +59,7 @@ export async function planOfChanges(
   const chosen = chosenBy(registry, patterns);
   const things: ShownPlan["things"][number][] = [];
   for await (const { noun, id, kind, from, to } of changes)
-    if (chosen(noun, id)) things.push({ noun, id, kind, fields: changesOf(from, to, "") });
+    if (chosen(noun, id)) things.push({ noun, id, kind, fields: diffFields(from, to, "") });
   return { things: await orderInTurns(registry, things), kept: [], unchanged: 0 };
 }
 

@@ -44,7 +44,7 @@ export class Pusher {
   readonly #failed = new BackOff(...failedMs);
   /** The recorded commit that is at the remote as far as this leader knows. */
   #done: string | null = null;
-  #looking = false;
+  #isPolling = false;
   /** One at a time: a large one may take hours. */
   #running: { readonly force: boolean; readonly upTo: number; readonly result: Promise<Pushed> } | null = null;
 
@@ -61,11 +61,11 @@ export class Pusher {
       return;
     }
     const { last, pushed, pushFailed } = backupsOf(store.world);
-    if (remote === null || last === null || this.#looking) return;
+    if (remote === null || last === null || this.#isPolling) return;
     const there = pushed?.commit === last.commit && pushed.remote === remote && pushFailed === null;
     if (there || this.#done === last.commit) return;
     if (!this.#failed.over(now())) return wakeIn?.(this.#failed.until - now());
-    this.#looking = true;
+    this.#isPolling = true;
     try {
       const result = await this.push(false);
       if (result.ok) {
@@ -76,7 +76,7 @@ export class Pusher {
         wakeIn?.(this.#failed.until - now());
       }
     } finally {
-      this.#looking = false;
+      this.#isPolling = false;
     }
   }
 
@@ -121,12 +121,12 @@ export class Pusher {
 
 /** Why a push was not done, and what to do about it. `dir`: the repository's that was to be pushed. */
 export function pushFault(failed: NotPushed, dir: string, remote: string): BackupFaultText {
-  if (failed.kind !== "here") return { why: shortened(failed.why), hint: hintOf(failed, remote) };
+  if (failed.kind !== "here") return { why: shortened(failed.why), hint: chooseHint(failed, remote) };
   const { why, hint } = backupFault(failed.cause ?? failed.why, dir);
   return { why: shortened(`this node could not prepare it: ${why}`), hint };
 }
 
-function hintOf({ kind, why, cause }: Exclude<NotPushed, { readonly kind: "here" }>, remote: string): string {
+function chooseHint({ kind, why, cause }: Exclude<NotPushed, { readonly kind: "here" }>, remote: string): string {
   if (cause instanceof Untrusted) return hints.untrusted;
   const isUnknownUser = why.includes("(401)") && remote.startsWith("https://bitbucket.org/");
   return isUnknownUser ? hints.bitbucket : pushHint(kind);

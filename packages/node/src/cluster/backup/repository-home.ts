@@ -27,7 +27,7 @@ export const packName = /^pack-[0-9a-f]{40}\.(?:pack|idx)$/;
 /** Of a folder's mode: what users have that are neither its owner nor of its group. */
 const allOthers = 0o007;
 /** Repositories that were moved aside and are kept. */
-const asideMax = 2;
+const retiredMax = 2;
 
 export class RepositoryHome {
   readonly dir: string;
@@ -83,7 +83,7 @@ export class RepositoryHome {
     const shallow = (await wholeFile(this.root, "shallow").catch(orMissing))?.toString() ?? "";
     const { packs } = this;
     const names = (await packs.list()).filter((name) => packName.test(name)).toSorted();
-    const files = await Promise.all(names.map(async (name) => ({ name, bytes: await sizeOf(packs, name) })));
+    const files = await Promise.all(names.map(async (name) => ({ name, bytes: await readFileSize(packs, name) })));
     return { head, shallow, files: files.flatMap(({ name, bytes }) => (bytes === null ? [] : [{ name, bytes }])), writes };
   }
 
@@ -93,7 +93,8 @@ export class RepositoryHome {
     const aside = new RegExp(`^${name.replaceAll(".", "\\.")}\\.aside-(\\d+)$`);
     const numbers = (await readdir(folder)).flatMap((each) => aside.exec(each)?.[1] ?? []).map(Number);
     const kept = numbers.toSorted((a, b) => b - a);
-    for (const old of kept.slice(asideMax - 1)) await rm(join(folder, `${name}.aside-${old}`), { recursive: true, force: true });
+    for (const old of kept.slice(retiredMax - 1))
+      await rm(join(folder, `${name}.aside-${old}`), { recursive: true, force: true });
     const to = join(folder, `${name}.aside-${(kept[0] ?? 0) + 1}`);
     this.#opened = null;
     await rename(this.dir, to);
@@ -102,7 +103,7 @@ export class RepositoryHome {
 }
 
 /** Null when it is gone: packs were made one meanwhile. */
-async function sizeOf(folder: FileFolder, name: string): Promise<number | null> {
+async function readFileSize(folder: FileFolder, name: string): Promise<number | null> {
   const file = await folder.open(name, "read").catch(orMissing);
   if (file === undefined) return null;
   try {

@@ -7,7 +7,7 @@ import type { WantedThing } from "@aether/core/internal/cluster/backup-format/th
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { byName, type World } from "@aether/core/internal/kernel/world";
-import { workThatGoesOn } from "@aether/core/internal/maintenance/restore/goes-on";
+import { findOngoingWork } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
 import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/internal/workloads/workload/restore-impact";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
@@ -35,23 +35,29 @@ const submitMs = 10_000;
 const triesMax = 5;
 
 export async function planRestoration(d: BackupDeps, asked: Asking): Promise<typeof shapes.RestorePlan.Type | Rejection> {
-  const planned = await planOf(d, asked, true);
+  const planned = await computePlan(d, asked, true);
   if ("rejected" in planned) return planned;
   const { plan, source } = planned;
   if (plan.refused !== null) return plan.refused;
   const from = source.commit ?? `index ${source.index}`;
   const shown = planSummary(plan, { from: "now", to: from, limit: asked.limit ?? thingsLimitDefault });
-  return { index: d.store.applied, ...shown, ...(await impactOf(d, planned)), digest: plan.digest, source: shownSource(source) };
+  return {
+    index: d.store.applied,
+    ...shown,
+    ...(await estimateImpact(d, planned)),
+    digest: plan.digest,
+    source: shownSource(source),
+  };
 }
 
-async function impactOf(d: BackupDeps, { plan, artifacts }: Planned) {
+async function estimateImpact(d: BackupDeps, { plan, artifacts }: Planned) {
   const disrupted = disruptedWorkloads(d.store.world, plan.things);
   const needed = neededArtifacts(artifacts, plan.things);
   const held = needed.size === 0 ? undefined : await d.heldArtifacts?.();
   const missingArtifacts = [...needed].flatMap(([digest, file]) => (held?.has(digest) === true ? [] : [{ digest, file }]));
   const volumes = missingVolumes(plan.things);
   const deployments = restoreDeployments(d.store.world, plan.things);
-  const goesOn = workThatGoesOn(d.store.world);
+  const goesOn = findOngoingWork(d.store.world);
   return {
     ...(goesOn.length > 0 && { goesOn }),
     ...(deployments.length > 0 && { deployments }),
@@ -79,7 +85,7 @@ async function restoreOnce(
   { caller }: Asked,
   asked: typeof shapes.RestoreRequest.Type,
 ): Promise<typeof shapes.RestoreAnswer.Type | Rejection> {
-  const planned = await planOf(d, asked, false);
+  const planned = await computePlan(d, asked, false);
   if ("rejected" in planned) return planned;
   const { plan, source } = planned;
   if (asked.plan !== undefined && asked.plan !== plan.digest)
@@ -101,7 +107,7 @@ const runnerOf = ({ registry }: BackupDeps, overrides = false): RestoreRunner =>
   new RestoreRunner({ registry, overrides, rest: () => readTurns.next(), due: () => readTurns.due });
 
 /** `more`: a restore of the same may follow. */
-async function planOf(d: BackupDeps, asked: Asking, more: boolean): Promise<Planned | Rejection> {
+async function computePlan(d: BackupDeps, asked: Asking, more: boolean): Promise<Planned | Rejection> {
   const at = await readPoint(d, "linearizable");
   if (typeof at !== "number") return at;
   return reading(d, async (reader) => {
@@ -126,7 +132,7 @@ async function find(d: BackupDeps, reader: BackupReader, asked: Asking): Promise
   if (atIndex !== undefined) return atPosition(d, reader, atIndex);
   if (atTime === undefined) return ofCommit(d, reader, commit ?? "HEAD");
   const stretch = await stretchAt(d.store, atTime, d.clock());
-  if (stretch !== null) return timeSaysNothing(atTime, stretch);
+  if (stretch !== null) return rejectAmbiguousTime(atTime, stretch);
   const index = await indexAt(d.store, atTime);
   if (index !== null) return atPosition(d, reader, index);
   const message = `the log does not reach back to ${new Date(atTime).toISOString()}`;
@@ -134,7 +140,7 @@ async function find(d: BackupDeps, reader: BackupReader, asked: Asking): Promise
 }
 
 /** A clock ran ahead there: the last entry up to the time may be older, by as much, than what was there at that time. */
-function timeSaysNothing(time: number, { from, to, aheadMs }: Stretch): Rejection {
+function rejectAmbiguousTime(time: number, { from, to, aheadMs }: Stretch): Rejection {
   const minutes = Math.ceil(aheadMs / 60_000);
   const message =
     `entries ${from} to ${to} carry times that were up to ${minutes} min ahead of the clock: ` +
@@ -163,10 +169,10 @@ async function atPosition(d: BackupDeps, reader: BackupReader, index: number): P
     const ranges = past.ranges.map(({ from, to }) => `${from} to ${to}`).join(", ");
     return reject("compacted", past.why, ranges === "" ? "no log position can be had" : `what can be had: ${ranges}`);
   }
-  return { source: { commit: null, index: past.index, at: past.at }, things: await wantedOf(d, past.world) };
+  return { source: { commit: null, index: past.index, at: past.at }, things: await collectDesiredState(d, past.world) };
 }
 
-async function wantedOf({ registry }: BackupDeps, world: World): Promise<WantedThing[]> {
+async function collectDesiredState({ registry }: BackupDeps, world: World): Promise<WantedThing[]> {
   const things: WantedThing[] = [];
   for (const { name: noun, backup } of registry.nouns) {
     if (backup === undefined) continue;

@@ -80,8 +80,8 @@ export function startBackups(p: BackupServiceParts): BackupService {
 export function openBackups(p: BackupServiceParts): BackupService {
   const { cluster, settings, store, log } = p;
   const home = new RepositoryHome(repositoryFolder(p));
-  const { onLeader, anywhere } = submittersOf(p);
-  const tidier = new Tidier(home, () => cutOf(p, home), log);
+  const { onLeader, anywhere } = createSubmitters(p);
+  const tidier = new Tidier(home, () => pruneHistory(p, home), log);
   const ending = new AbortController();
   const moments = new LastReplay();
   const pusher = new Pusher({
@@ -89,7 +89,7 @@ export function openBackups(p: BackupServiceParts): BackupService {
     remote: settings.remote,
     dir: home.dir,
     store,
-    push: async (how) => push(await home.repository(), remoteOf(p), { ...how, pace: ownPace(), signal: ending.signal }),
+    push: async (how) => push(await home.repository(), buildRemote(p), { ...how, pace: ownPace(), signal: ending.signal }),
     submit: anywhere,
     log,
     now: () => performance.now(),
@@ -109,8 +109,8 @@ export function openBackups(p: BackupServiceParts): BackupService {
       return BackupWriter.open({ dir: home.dir, store, registry, cluster });
     },
     caughtUp: async () => typeof (await p.gateway.barrier(caughtUpMs)) === "number",
-    thingsIn: async (commit) => countOf((await (await reader()).manifest(commit)).counts),
-    peers: () => copiesOf(p),
+    thingsIn: async (commit) => sumCounts((await (await reader()).manifest(commit)).counts),
+    peers: () => listPeerCopies(p),
     submit: onLeader,
     onRecorded: () => tidier.begin(),
     stopTidying: () => tidier.stop(),
@@ -119,8 +119,8 @@ export function openBackups(p: BackupServiceParts): BackupService {
     wallClock: Date.now,
     pause: (ms) => sleep(ms),
   });
-  const catchUp = catchUpOf(p, home, tidier, () => controller.writes);
-  const running = passesOf(controller, pusher, ending.signal);
+  const catchUp = createCatchUp(p, home, tidier, () => controller.writes);
+  const running = createPasses(controller, pusher, ending.signal);
   return {
     passes: running.passes,
     settings,
@@ -146,7 +146,7 @@ export function openBackups(p: BackupServiceParts): BackupService {
   };
 }
 
-const countOf = (counts: Readonly<Record<string, number>>): number =>
+const sumCounts = (counts: Readonly<Record<string, number>>): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);
 
 /** Where a member's repository lies. */
@@ -157,12 +157,12 @@ export const repositoryFolder = ({
 }: Pick<BackupServiceParts, "settings" | "dataDir" | "node">): string =>
   path === null ? join(dataDir, "backup.git") : join(path, `${node}.git`);
 
-const catchUpOf = (p: BackupServiceParts, home: RepositoryHome, tidier: Tidier, writes: () => boolean): CatchUp =>
+const createCatchUp = (p: BackupServiceParts, home: RepositoryHome, tidier: Tidier, writes: () => boolean): CatchUp =>
   new CatchUp({
     store: p.store,
     node: p.node,
     home,
-    peers: () => copiesOf(p),
+    peers: () => listPeerCopies(p),
     writes,
     stopTidying: () => tidier.stop(),
     now: () => performance.now(),
@@ -171,26 +171,26 @@ const catchUpOf = (p: BackupServiceParts, home: RepositoryHome, tidier: Tidier, 
   });
 
 /** Passes that do nothing once `ending` is aborted, and a way to wait for those that run. */
-function passesOf(
+function createPasses(
   controller: BackupController,
   pusher: Pusher,
   ending: AbortSignal,
 ): { passes: BackupPasses; idle(): Promise<unknown> } {
   const newest = new Map<object, Promise<void>>();
-  const passOf =
+  const createPass =
     (part: BackupController | Pusher): BackupPass =>
     async (wakeIn) => {
       if (ending.aborted) return;
       newest.set(part, part.look(wakeIn));
       await newest.get(part);
     };
-  return { passes: { write: passOf(controller), push: passOf(pusher) }, idle: () => Promise.allSettled(newest.values()) };
+  return { passes: { write: createPass(controller), push: createPass(pusher) }, idle: () => Promise.allSettled(newest.values()) };
 }
 
 type Submitter = (command: Command) => Promise<Answer>;
 
 /** As this member: to the store here, which takes it only while it leads, or to whoever leads. */
-function submittersOf({ node, store, gateway }: BackupServiceParts): {
+function createSubmitters({ node, store, gateway }: BackupServiceParts): {
   readonly onLeader: Submitter;
   readonly anywhere: Submitter;
 } {
@@ -201,20 +201,20 @@ function submittersOf({ node, store, gateway }: BackupServiceParts): {
   };
 }
 
-function copiesOf({ node, store, peers }: BackupServiceParts): readonly PeerCopy[] {
+function listPeerCopies({ node, store, peers }: BackupServiceParts): readonly PeerCopy[] {
   return joinedMembers(store.world).flatMap(({ name, member, address }) =>
     name === node ? [] : [{ node: name, member, source: peers.at(address) }],
   );
 }
 
 /** The remote of these settings, with its credentials. */
-export function remoteOf({ settings, token }: Pick<BackupServiceParts, "settings" | "token">): Remote {
+export function buildRemote({ settings, token }: Pick<BackupServiceParts, "settings" | "token">): Remote {
   const credentials = token === null ? null : { user: settings.remoteUser, token };
   return { url: settings.remote ?? "", credentials, ca: settings.remoteCa };
 }
 
 /** Cuts off what is older than what is kept, as long as the remote does not wait for it. Call in the home's `exclusive`. */
-async function cutOf({ settings: { keep, remote }, store }: BackupServiceParts, home: RepositoryHome): Promise<void> {
+async function pruneHistory({ settings: { keep, remote }, store }: BackupServiceParts, home: RepositoryHome): Promise<void> {
   const { pushed } = backupsOf(store.world);
   const until = pushed?.remote === remote ? pushed.commit : null;
   await cutHistory(await home.repository(), keep, ...(remote === null ? [] : [until]));

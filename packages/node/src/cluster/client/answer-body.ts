@@ -13,7 +13,7 @@ const textCharsMax = 500 * 1024 * 1024;
 const silentMs = 12_000;
 
 /** Rejects with {@link BrokenAnswer}. Only waiting for the server counts as silence, not the time that the reader takes. */
-export async function* bodyOf(message: IncomingMessage): AsyncGenerator<Uint8Array> {
+export async function* streamBody(message: IncomingMessage): AsyncGenerator<Uint8Array> {
   const watch = () => setTimeout(() => message.destroy(new BrokenAnswer(`nothing came for ${silentMs} ms`)), silentMs);
   let silence = watch();
   try {
@@ -32,7 +32,7 @@ export async function* bodyOf(message: IncomingMessage): AsyncGenerator<Uint8Arr
 }
 
 /** Whole lines, as many at a time as have come. A line that was cut off is none. */
-export async function* linesOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
+export async function* streamLines(body: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const decoder = new StringDecoder("utf8");
   let rest = "";
   for await (const part of body) {
@@ -44,11 +44,11 @@ export async function* linesOf(body: AsyncIterable<Uint8Array>): AsyncGenerator<
   if (rest !== "") yield [rest];
 }
 
-export async function textOf(message: IncomingMessage): Promise<string | BrokenAnswer> {
+export async function readText(message: IncomingMessage): Promise<string | BrokenAnswer> {
   const decoder = new StringDecoder("utf8");
   let text = "";
   try {
-    for await (const part of bodyOf(message)) text = joined(text, decoder.write(part));
+    for await (const part of streamBody(message)) text = joined(text, decoder.write(part));
     return text;
   } catch (error) {
     if (error instanceof BrokenAnswer) return error;

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import { parseJson } from "@aether/core/internal/kernel/json";
-import { bodyOf, BrokenAnswer, linesOf } from "./answer-body.ts";
+import { streamBody, BrokenAnswer, streamLines } from "./answer-body.ts";
 
 type Line = Readonly<Record<string, unknown>> & { readonly index: number };
 
@@ -63,7 +63,7 @@ async function eachLine(
 ): Promise<"enough" | "ended" | "broken"> {
   try {
     onOpen();
-    for await (const texts of linesOf(bodyOf(message))) {
+    for await (const texts of streamLines(streamBody(message))) {
       for (const text of texts) {
         if (text === "") continue;
         const line = parseJson(text);

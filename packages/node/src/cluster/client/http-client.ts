@@ -10,7 +10,7 @@ import { request, type Agent } from "node:https";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { reasons, reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import { parseJson } from "@aether/core/internal/kernel/json";
-import { bodyOf, textOf } from "./answer-body.ts";
+import { streamBody, readText } from "./answer-body.ts";
 import { isEndpoint } from "./endpoint.ts";
 import { readFeed, type FeedSource, type LinesCall } from "./feed-reader.ts";
 import { ServerRefused, tlsAgent, type ClientTlsOptions } from "../../base/pki/tls.ts";
@@ -110,14 +110,14 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
     call: async (method, path, call = {}) => {
       const reached = await firstAnswer(agent, method, path, call);
       if ("ok" in reached) return reached;
-      const text = await textOf(reached.message);
-      if (typeof text === "string") return judge(reached, text);
+      const text = await readText(reached.message);
+      if (typeof text === "string") return parseAnswer(reached, text);
       if (!isRepeatable(method, call)) return unanswered(ambiguous(`${method} ${path}`, text.message));
       return unanswered(reject("not_ready", `${method} ${path}: ${text.message}`, "ask again"));
     },
     bytes: async (path, call) => {
       const reached = await openBody(path, call);
-      return "ok" in reached ? reached : { ok: true, bytes: bodyOf(reached.message) };
+      return "ok" in reached ? reached : { ok: true, bytes: streamBody(reached.message) };
     },
     lines: (call) => readFeed(feeds, call),
     close: () => {
@@ -195,12 +195,12 @@ function ask(agent: Agent, endpoint: string, method: string, path: string, call:
 }
 
 export async function refusalOf(reached: Reached): Promise<Refused> {
-  const text = await textOf(reached.message);
-  const answer = judge(reached, typeof text === "string" ? text : "");
+  const text = await readText(reached.message);
+  const answer = parseAnswer(reached, typeof text === "string" ? text : "");
   return answer.ok ? unanswered(reject("not_ready", `status ${answer.status} from ${reached.endpoint}`, "")) : answer;
 }
 
-function judge(reached: Reached, text: string): HttpAnswer {
+function parseAnswer(reached: Reached, text: string): HttpAnswer {
   const { statusCode: status = 0, headers } = reached.message;
   const body = text === "" ? null : parseJson(text);
   if (status >= 200 && status < 300 && body !== undefined) return { ok: true, status, body, headers, endpoint: reached.endpoint };

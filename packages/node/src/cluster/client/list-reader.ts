@@ -1,6 +1,6 @@
 /** Reads a list of the API piece by piece: a first line that opens the array, one item a line, and a last line that closes it. */
 import { parseJson } from "@aether/core/internal/kernel/json";
-import { BrokenAnswer, linesOf } from "./answer-body.ts";
+import { BrokenAnswer, streamLines } from "./answer-body.ts";
 
 export interface ListBatch<T> {
   /** The log index that the list shows. */
@@ -11,7 +11,7 @@ export interface ListBatch<T> {
 /** `name` is the array's. At least one batch. Members of the first release answer in one line, which is read whole. */
 export async function* readList<T>(body: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<ListBatch<T>> {
   let index: number | null = null;
-  for await (const lines of linesOf(body)) {
+  for await (const lines of streamLines(body)) {
     let items: T[] = [];
     for (const line of lines) {
       if (index === null) {

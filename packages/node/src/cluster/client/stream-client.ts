@@ -128,7 +128,7 @@ class Client implements StreamClient {
 
   submit(command: Command, request: string | null, done: (a: StreamAnswer) => void): void {
     const settle = (answer: readonly unknown[] | Rejection): void =>
-      done(isRejection(answer) ? refused(answer) : answerOf(answer));
+      done(isRejection(answer) ? refused(answer) : parseAnswer(answer));
     this.#ask(command, request, `${command.type} ${command.id}`, request !== null, settle);
   }
 
@@ -221,7 +221,7 @@ class Client implements StreamClient {
       const seq = frame[0] as number;
       const p = this.#pending.get(seq);
       if (p === undefined) continue;
-      if (frame[1] === 0) this.#refused(seq, p, rejectionOf(frame));
+      if (frame[1] === 0) this.#refused(seq, p, parseRejection(frame));
       else {
         this.#retryMs = retryMinMs;
         this.#failedRounds = 0;
@@ -331,7 +331,7 @@ const isRejection = (x: readonly unknown[] | Rejection): x is Rejection => "reje
 const refused = (rejection: Rejection) => ({ ok: false, rejection }) as const;
 
 /** `[seq, 1, index, version, changed, replayed, answer?]`, from a member: its shape is trusted. */
-function answerOf(frame: readonly unknown[]): StreamAnswer {
+function parseAnswer(frame: readonly unknown[]): StreamAnswer {
   const [, , index, version, changed, replayed, answer] = frame;
   const given = {
     ok: true,
@@ -351,7 +351,7 @@ const readOf = (frame: readonly unknown[]): StreamRead => ({
 });
 
 /** `[seq, 0, reason, message, hint]`. A reason newer than this client is kept in the message. */
-function rejectionOf(frame: readonly unknown[]): Rejection {
+function parseRejection(frame: readonly unknown[]): Rejection {
   const [, , reason, message, hint] = frame.map(String) as [string, string, string, string, string];
   return reason in reasons ? reject(reason as Reason, message, hint) : reject("conflict", `${reason}: ${message}`, hint);
 }

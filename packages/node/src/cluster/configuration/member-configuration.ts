@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import { routesIn } from "@aether/core/internal/config/hosts-settings";
-import { memberSettingsOf, type MemberSettings } from "@aether/core/internal/config/member-settings";
+import { parseMemberSettings, type MemberSettings } from "@aether/core/internal/config/member-settings";
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
@@ -105,7 +105,7 @@ export class MemberConfiguration {
     const { configurationIndex = 0 } = row ?? {};
     if (configurationIndex === this.#index) return;
     this.#index = configurationIndex;
-    const settings = memberSettingsOf(row?.configuration);
+    const settings = parseMemberSettings(row?.configuration);
     if (settings === null) {
       this.#log.warn("configuration", {
         index: configurationIndex,

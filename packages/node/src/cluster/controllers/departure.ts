@@ -5,18 +5,18 @@
 import type { NodeId } from "@aether/raft/internal/types";
 
 /** What a row of noun node says, of this node's name. */
-export interface NodeStanding {
+export interface NodeRowStatus {
   readonly name: string;
   readonly member: NodeId;
   readonly left: boolean;
 }
 
-export interface Standing {
+export interface MembershipView {
   readonly applied: number;
   /** Voters and learners. */
   readonly members: readonly NodeId[];
   /** This node's row, if the world has one. */
-  readonly row: NodeStanding | undefined;
+  readonly row: NodeRowStatus | undefined;
 }
 
 export type Departure =
@@ -29,14 +29,14 @@ export type Departure =
  * Member ids only grow, so a row with a higher one is newer than us, and one with a lower one is an old row. A row that is
  * missing counts only from somebody who is ahead of us and whose membership no longer names us, while our own world has it.
  */
-export function judgeDeparture(me: NodeId, own: Standing, others: readonly Standing[]): Departure {
-  for (const standing of [own, ...others]) {
-    const { row } = standing;
+export function evaluateDeparture(me: NodeId, own: MembershipView, others: readonly MembershipView[]): Departure {
+  for (const view of [own, ...others]) {
+    const { row } = view;
     if (row !== undefined && row.member > me) {
       return { v: "removed", why: `member ${row.member} took this node's place: another daemon rejoined under this name` };
     }
     if (row !== undefined && row.member === me && row.left) return { v: "left" };
-    const ahead = standing.applied >= own.applied && !standing.members.includes(me);
+    const ahead = view.applied >= own.applied && !view.members.includes(me);
     if (row === undefined && ahead && own.row !== undefined) {
       return { v: "removed", why: "the cluster has forgotten this node" };
     }

@@ -25,7 +25,7 @@ export type DigestVerdict =
  * Judges `own` against what the other members said, at the newest index that a quorum of `voters` shares. "open" when
  * there is no such index yet.
  */
-export function judgeDigests(own: DigestsOf, others: readonly DigestsOf[], voters: readonly NodeId[]): DigestVerdict {
+export function compareDigests(own: DigestsOf, others: readonly DigestsOf[], voters: readonly NodeId[]): DigestVerdict {
   const quorum = Math.floor(voters.length / 2) + 1;
   let agreed = false;
   for (const { index, digest } of own.checkpoints.toReversed()) {

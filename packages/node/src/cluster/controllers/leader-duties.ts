@@ -11,7 +11,7 @@ import type { NodeId } from "@aether/raft/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
-import { settledLevel, type LevelStatus } from "../member/levels.ts";
+import { settledFeatureLevel, type FeatureLevelStatus } from "../member/feature-levels.ts";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
 import { makeContactClock } from "./contact.ts";
@@ -31,9 +31,9 @@ export interface LeaderDutiesOptions {
   /** Milliseconds since a member's last word; null before the first. */
   readonly heardAgoMs: (member: NodeId) => number | null;
   /** What the others said in the newest round. */
-  readonly heard: () => readonly LevelStatus[];
+  readonly heard: () => readonly FeatureLevelStatus[];
   /** What this member says of itself. Without it the feature level is not raised. */
-  readonly own?: () => Pick<LevelStatus, "uptimeMs" | "upgrading">;
+  readonly own?: () => Pick<FeatureLevelStatus, "uptimeMs" | "upgrading">;
   /** How long all members run before the feature level rises. Default: a day. */
   readonly settledMs?: number;
   /** What entries are dated by, and how far this computer's own clock is off. */
@@ -88,7 +88,7 @@ function featureLevelController(o: LeaderDutiesOptions): NodeController {
         const reached = theCluster(world)?.row.featureLevel ?? featureLevel;
         if (reached >= featureLevel || own === undefined || upgradeOf(world, cluster.name)?.state === "running") return [];
         wakeIn(sampleMs);
-        const level = settledLevel(
+        const level = settledFeatureLevel(
           member.store,
           [...heard(), { ...own(), member: member.member, level: featureLevel }],
           settledMs,
@@ -160,7 +160,7 @@ function clockController(o: LeaderDutiesOptions): NodeController {
           wrongSince = off === 0 || theCluster(context.world) === undefined ? null : (wrongSince ?? o.now());
           if (wrongSince === null || o.now() - wrongSince < wrongClockMs || !context.isActive()) return [];
           wrongSince = o.now();
-          await transferToSoundClock(o, off);
+          await transferToAccurateClock(o, off);
           return [];
         },
       };
@@ -182,7 +182,7 @@ async function recordTimesAhead(
 }
 
 /** Entries get the right time from this member too; but whoever reads its clock directly, as certificates do, would be told a wrong one. */
-async function transferToSoundClock({ clock, log, member }: LeaderDutiesOptions, off: number): Promise<void> {
+async function transferToAccurateClock({ clock, log, member }: LeaderDutiesOptions, off: number): Promise<void> {
   const { membership, progress } = member.driver.status();
   const onDuty = new Set(membersOnDuty(member.store.world).map((row) => row.member));
   const others = membership.voters.filter((id) => id !== member.member && onDuty.has(id));

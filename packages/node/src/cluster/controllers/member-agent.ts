@@ -9,9 +9,9 @@ import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { tokens } from "@aether/core/internal/cluster/agent-token/state";
 import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/commands";
-import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
+import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
@@ -46,14 +46,14 @@ export interface MemberAgentOptions {
 
 export type MemberAgentStep = "invite" | "revoke-earlier" | "forget-token" | "shut-down" | "open" | "close";
 
-const lookMs = 500;
+const pollMs = 500;
 const settleMs = 10_000;
 const againMs = 5_000;
 
 /** Null when the node is as the cluster's configuration says, or has to wait. */
 export function memberAgentStep(world: World, node: string, file: MemberAgentFile | null, now: number): MemberAgentStep | null {
   const [cluster, member, agent] = [theCluster(world)?.row, world.get(members, node)?.row, world.get(agents, node)?.row];
-  if (cluster === undefined || cluster.featureLevel < memberRolesLevel) return null;
+  if (cluster === undefined || cluster.featureLevel < memberRolesFeatureLevel) return null;
   if (member === undefined || member.left || member.duty === "joining" || member.duty === "shutting-down") return null;
   const wanted = memberRolesIn(cluster.configuration);
   if (file !== null && agent?.token === file.tokenId && !agent.left) {
@@ -65,7 +65,7 @@ export function memberAgentStep(world: World, node: string, file: MemberAgentFil
   }
   if (!wanted.agents) return null;
   // The agent of the machine that this one replaces holds the name. One that still speaks is never pushed out.
-  if (agent !== undefined && standingOf(agent) === "active") return agent.contact === "lost" ? "revoke-earlier" : null;
+  if (agent !== undefined && agentLifecycle(agent) === "active") return agent.contact === "lost" ? "revoke-earlier" : null;
   const isInvited = file?.token != null && (world.get(tokens, file.tokenId)?.row.expires ?? 0) > now;
   return isInvited ? null : "invite";
 }
@@ -75,7 +75,7 @@ export function startMemberAgent(o: MemberAgentOptions): () => void {
   const { name } = o.configuration.node;
   let file: MemberAgentFile | null | undefined;
   let timer: NodeJS.Timeout | null;
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     file ??= await readMemberAgentFile(o.folder);
     const known = file;
     const next = () => memberAgentStep(o.world(), name, known, o.now());
@@ -88,13 +88,13 @@ export function startMemberAgent(o: MemberAgentOptions): () => void {
     file = changed ?? file;
     o.log.info("member-agent", { step });
   };
-  const lookAndWait = async (): Promise<void> => {
-    const failed = await look().catch((error: Error) => error);
+  const pollAndWait = async (): Promise<void> => {
+    const failed = await poll().catch((error: Error) => error);
     if (timer === null) return;
     if (failed !== undefined) o.log.warn("member-agent", { message: failed.message });
-    timer = setTimeout(() => void lookAndWait(), failed === undefined ? lookMs : againMs);
+    timer = setTimeout(() => void pollAndWait(), failed === undefined ? pollMs : againMs);
   };
-  timer = setTimeout(() => void lookAndWait(), lookMs);
+  timer = setTimeout(() => void pollAndWait(), pollMs);
   return () => {
     clearTimeout(timer ?? undefined);
     timer = null;

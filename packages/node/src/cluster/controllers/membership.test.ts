@@ -6,7 +6,7 @@ import { ChangeRefused } from "@aether/raft/internal/errors";
 import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/internal/types";
 import { byName } from "@aether/core/internal/kernel/world";
 import { makeLog } from "../../base/process/log.ts";
-import { factsOf, makeMembershipExecutor } from "./membership.ts";
+import { toMembershipFacts, makeMembershipExecutor } from "./membership.ts";
 
 const progress = (match: number, learner = false): Progress => ({
   state: "replicate",
@@ -120,9 +120,9 @@ describe("keeping the membership", () => {
   });
 
   it("shows the rule a change or a transfer under way", () => {
-    expect(factsOf("n1", status(), new Map()).changing).toBe(false);
-    expect(factsOf("n1", status({ transferee: 2 }), new Map()).changing).toBe(true);
+    expect(toMembershipFacts("n1", status(), new Map()).changing).toBe(false);
+    expect(toMembershipFacts("n1", status({ transferee: 2 }), new Map()).changing).toBe(true);
     const joint = { voters: [1, 2], outgoing: [1, 2, 3], learners: [], learnersNext: [], autoLeave: true };
-    expect(factsOf("n1", status({ membership: joint }), new Map()).changing).toBe(true);
+    expect(toMembershipFacts("n1", status({ membership: joint }), new Map()).changing).toBe(true);
   });
 });

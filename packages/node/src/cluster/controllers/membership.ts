@@ -3,7 +3,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import {
   emptyMemory,
-  judgeSilence,
+  classifySilence,
   lostAfterMs,
   reconcile,
   type Action,
@@ -55,8 +55,8 @@ export function makeMembershipExecutor(o: MembershipExecutorOptions): Membership
       if (silenceMs === null || status.role.state !== "leader") return;
       const idle = [...status.progress].filter(([id, { active }]) => id !== status.id && !active);
       unanswering = new Map(idle.map(([id]) => [id, unanswering.get(id) ?? o.now()]));
-      const facts = factsOf(o.node, status, countUnanswering(silenceMs, unanswering, o.now()));
-      const summary = summaryOf(facts);
+      const facts = toMembershipFacts(o.node, status, countUnanswering(silenceMs, unanswering, o.now()));
+      const summary = summariseFacts(facts);
       if (summary === idleAt) return;
       const next = reconcile(o.world, facts, memory);
       idleAt = next.actions.length === 0 && facts.learners.length === 0 ? summary : null;
@@ -67,13 +67,13 @@ export function makeMembershipExecutor(o: MembershipExecutorOptions): Membership
 }
 
 /** All that decides whether the rule acts, unless a learner is catching up. */
-const summaryOf = ({ term, voters, learners, changing, progress, silenceMs }: MembershipFacts): string =>
+const summariseFacts = ({ term, voters, learners, changing, progress, silenceMs }: MembershipFacts): string =>
   JSON.stringify([
     term,
     voters,
     learners,
     changing,
-    [...progress].map(([id, { active }]) => [id, active, judgeSilence(silenceMs.get(id) ?? 0)]),
+    [...progress].map(([id, { active }]) => [id, active, classifySilence(silenceMs.get(id) ?? 0)]),
   ]);
 
 /**
@@ -93,7 +93,7 @@ function countUnanswering(
 }
 
 /** Raft's status in the rule's words. */
-export function factsOf(node: string, status: CoreStatus, silenceMs: ReadonlyMap<NodeId, number>): MembershipFacts {
+export function toMembershipFacts(node: string, status: CoreStatus, silenceMs: ReadonlyMap<NodeId, number>): MembershipFacts {
   const { membership, transferee } = status;
   return {
     node,

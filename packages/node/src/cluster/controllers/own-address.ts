@@ -18,7 +18,7 @@ export interface OwnAddressOptions {
   readonly log: Log;
 }
 
-const lookMs = 1_000;
+const pollMs = 1_000;
 const settleMs = 10_000;
 /** After a refusal: an older leader does not know the command, and the cluster's feature level may have to be raised first. */
 const againMs = 10_000;
@@ -27,7 +27,7 @@ const againMs = 10_000;
 export function startOwnAddress(o: OwnAddressOptions): () => void {
   let notBefore = 0;
   let busy = false;
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const row = o.ownRow();
     if (row === undefined || row.left || row.member !== o.member || row.address === null || row.address === o.advertise) return;
     if (performance.now() < notBefore) return;
@@ -46,7 +46,7 @@ export function startOwnAddress(o: OwnAddressOptions): () => void {
   const timer = setInterval(() => {
     if (busy) return;
     busy = true;
-    void look().finally(() => (busy = false));
-  }, lookMs);
+    void poll().finally(() => (busy = false));
+  }, pollMs);
   return () => clearInterval(timer);
 }

@@ -7,8 +7,8 @@ import type { CoreStatus, NodeId } from "@aether/raft/internal/types";
 import type { EventStore } from "@aether/store/internal/types";
 import { watermarksOfLeader, type Watermarks } from "../member/watermarks.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
-import { judgeDeparture, type Departure, type Standing } from "./departure.ts";
-import { judgeDigests, type DigestVerdict } from "./digests.ts";
+import { evaluateDeparture, type Departure, type MembershipView } from "./departure.ts";
+import { compareDigests, type DigestVerdict } from "./digests.ts";
 
 export interface PeerRoundsOptions {
   readonly node: string;
@@ -23,7 +23,7 @@ export interface PeerRoundsOptions {
   /** All that was heard in one round. */
   readonly onHeard: (statuses: readonly PeerStatus[]) => void;
   /** This node's own row. */
-  readonly ownRow: () => Standing["row"];
+  readonly ownRow: () => MembershipView["row"];
   readonly onAlone: (verdict: Extract<DigestVerdict, { v: "alone" }>) => void;
   readonly onDeparture: (departure: Exclude<Departure, { v: "belongs" }>) => void;
   readonly onError: (error: Error) => void;
@@ -58,14 +58,14 @@ export async function runRound(o: PeerRoundsOptions, stopped: () => boolean): Pr
   if (stopped()) return;
   const { voters, learners } = o.store.membership;
   const own = { applied: o.store.applied, members: [...voters, ...learners], row: o.ownRow() };
-  const departure = judgeDeparture(
+  const departure = evaluateDeparture(
     o.member,
     own,
-    statuses.filter((n) => n.initialised).map((n) => standingOf(n, o.node)),
+    statuses.filter((n) => n.initialised).map((n) => toMembershipView(n, o.node)),
   );
   if (departure.v !== "belongs") return o.onDeparture(departure);
   const alike = statuses.filter((n) => n.build === o.build);
-  const verdict = judgeDigests({ member: o.member, checkpoints: o.store.checkpoints }, alike, voters);
+  const verdict = compareDigests({ member: o.member, checkpoints: o.store.checkpoints }, alike, voters);
   if (verdict.v === "alone") o.onAlone(verdict);
 }
 
@@ -76,7 +76,7 @@ function raiseWatermarks(o: Pick<PeerRoundsOptions, "floors" | "status">, status
     for (const [member, watermark] of Object.entries(peer.floors)) o.floors.raise(Number(member), watermark);
 }
 
-const standingOf = (n: PeerStatus, node: string): Standing => ({
+const toMembershipView = (n: PeerStatus, node: string): MembershipView => ({
   applied: n.applied,
   members: [...n.voters, ...n.learners],
   row: n.nodes.find((row) => row.name === node),

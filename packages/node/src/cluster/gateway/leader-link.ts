@@ -43,7 +43,7 @@ export function makeLeaderLink(o: LeaderLinkOptions): LeaderLink & { close(): vo
         l.early = null;
       },
       answered: (frames) => {
-        for (const frame of frames) take(l, frame[0])?.done(answerOf(frame, leader));
+        for (const frame of frames) take(l, frame[0])?.done(parseAnswer(frame, leader));
       },
       tooLarge: (frame, bytes) => take(l, frame[0])?.done(failed(tooLarge(bytes), leader)),
       closed: () => {
@@ -88,7 +88,7 @@ function take(l: Line, seq: unknown): Waiting | undefined {
   return entry;
 }
 
-function answerOf(frame: readonly unknown[], leader: NodeId): Answer {
+function parseAnswer(frame: readonly unknown[], leader: NodeId): Answer {
   if (isServerFrame(frame) && isRefused(frame)) return failed(reject(frame[2], frame[3], frame[4]), leader);
   if (!isServerFrame(frame) || !isDone(frame))
     return failed(reject("ambiguous", "the leader's answer makes no sense", ""), leader);

@@ -52,7 +52,7 @@ export async function submitCommand(d: OperationDeps, asked: Asked, input: Comma
   if (!("type" in conditional)) return conditional;
   const command = type.parse(conditional);
   if ("rejected" in command) return command as Rejection;
-  const request = requestOf(d, asked);
+  const request = buildRequestId(d, asked);
   if ("rejected" in request) return request;
   return written(await d.gateway.settle({ command, actor: asked.caller, request }, writeDeadlineMs));
 }
@@ -64,7 +64,7 @@ const written = (a: Answer): Written | Rejection => {
 };
 
 /** A caller without a key gets one of this node's making, so that carrying the write over a leader change is safe. */
-function requestOf(d: OperationDeps, { caller, requestKey }: Asked): RequestId | Rejection {
+function buildRequestId(d: OperationDeps, { caller, requestKey }: Asked): RequestId | Rejection {
   if (requestKey === null) return { client: `node:${d.node}`, id: randomUUID() };
   if (requestKey.length >= 1 && requestKey.length <= 128) return { client: clientOf(caller), id: requestKey };
   return reject("invalid", `the Idempotency-Key has ${requestKey.length} characters`, "1 to 128 are possible");

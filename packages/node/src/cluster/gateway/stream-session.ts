@@ -82,16 +82,16 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
       socket.pause();
     }
   };
-  const say = (frame: AnswerFrame): void => {
+  const send = (frame: AnswerFrame): void => {
     if (out.length === 0) queueMicrotask(flush);
     out.push(frame);
   };
-  const refuse = (seq: number, r: Rejection): void => say([seq, frameKinds.refused, r.reason, r.message, r.hint]);
+  const refuse = (seq: number, r: Rejection): void => send([seq, frameKinds.refused, r.reason, r.message, r.hint]);
   const settled = (seq: number, a: Answer): void => {
     inFlight--;
     if (!a.ok) return refuse(seq, a.rejection);
     const frame = [seq, frameKinds.done, a.index, a.version, a.changed, a.replayed] as const;
-    say(a.answer === undefined ? frame : [...frame, a.answer]);
+    send(a.answer === undefined ? frame : [...frame, a.answer]);
   };
   const serve = inTurns((frame) => {
     const submission = toSubmission(frame, caller, d);
@@ -101,10 +101,10 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
   });
   const answerReads = readAnswerer(d.store, (frame) => {
     inFlight--;
-    say(frame);
+    send(frame);
   });
 
-  say(["hello", { node: d.node, leader: d.leader(), limits }]);
+  send(["hello", { node: d.node, leader: d.leader(), limits }]);
   return {
     get inFlight() {
       return inFlight;
@@ -151,11 +151,11 @@ function inTurns(serve: (frame: ParsedFrame) => void): (frames: readonly ParsedF
 }
 
 /** Answers one connection's reads once their barrier is settled. */
-function readAnswerer(store: EventStore, say: (frame: ServerFrame) => void) {
+function readAnswerer(store: EventStore, send: (frame: ServerFrame) => void) {
   let bytes = 0;
   return async (reads: readonly ParsedFrame[], at: number | Rejection): Promise<void> => {
     if (typeof at !== "number") {
-      for (const { seq } of reads) say([seq, frameKinds.refused, at.reason, at.message, at.hint]);
+      for (const { seq } of reads) send([seq, frameKinds.refused, at.reason, at.message, at.hint]);
       return;
     }
     for (const { seq, body } of reads) {
@@ -165,7 +165,7 @@ function readAnswerer(store: EventStore, say: (frame: ServerFrame) => void) {
       }
       const stored = store.world.get(byName(String(body["noun"])), body.id);
       bytes += roughBytes(stored?.row);
-      say([seq, frameKinds.found, stored ?? null, at]);
+      send([seq, frameKinds.found, stored ?? null, at]);
     }
   };
 }

@@ -18,19 +18,19 @@ export class ClusterClock {
   readonly #ports: ClockPorts;
   /** What has to be added to this computer's clock. */
   #correction = 0;
-  #judged: { readonly wall: number; readonly steady: number };
+  #lastEvaluated: { readonly wall: number; readonly steady: number };
   #offMs: number | null = null;
-  #sound: ReadonlySet<NodeId> = new Set();
+  #accurateMembers: ReadonlySet<NodeId> = new Set();
 
   constructor(ports: ClockPorts = { wall: Date.now, steady: () => performance.now() }) {
     this.#ports = ports;
-    this.#judged = { wall: ports.wall(), steady: ports.steady() };
+    this.#lastEvaluated = { wall: ports.wall(), steady: ports.steady() };
   }
 
   /** Unix milliseconds. A clock that was set since the last {@link judge} is not followed before the others have been heard. */
   readonly now = (): number => {
     const wall = this.#ports.wall();
-    const expected = this.#judged.wall + (this.#ports.steady() - this.#judged.steady);
+    const expected = this.#lastEvaluated.wall + (this.#ports.steady() - this.#lastEvaluated.steady);
     return Math.round((Math.abs(wall - expected) > clockToleranceMs ? expected : wall) + this.#correction);
   };
 
@@ -41,7 +41,7 @@ export class ClusterClock {
 
   /** Voters whose clocks agree with the median. */
   get sound(): ReadonlySet<NodeId> {
-    return this.#sound;
+    return this.#accurateMembers;
   }
 
   /**
@@ -57,10 +57,10 @@ export class ClusterClock {
     const agreeing = known.filter(({ offset }) => Math.abs(offset - median) <= clockToleranceMs);
     // A member that does not vote yet goes by itself.
     const isJudged = voters.length === 0 || !voters.includes(self) || agreeing.length > voters.length / 2;
-    this.#sound = new Set(isJudged ? agreeing.map(({ voter }) => voter) : []);
+    this.#accurateMembers = new Set(isJudged ? agreeing.map(({ voter }) => voter) : []);
     this.#offMs = isJudged ? (Math.abs(median) > clockToleranceMs ? -median : 0) : null;
     if (!isJudged) return;
     this.#correction = Math.abs(median) > clockToleranceMs ? median : 0;
-    this.#judged = { wall: this.#ports.wall(), steady: this.#ports.steady() };
+    this.#lastEvaluated = { wall: this.#ports.wall(), steady: this.#ports.steady() };
   }
 }

@@ -28,7 +28,7 @@ export function composeStatus({ store, ...fields }: Fields & { readonly store: E
   return {
     ...fields,
     level: featureLevel,
-    clusterLevel: levelOf(store),
+    clusterLevel: featureLevelOf(store),
     initialised: store !== null && clusterRow(store.world) !== undefined,
     applied: store?.applied ?? 0,
     voters: store?.membership.voters ?? [],
@@ -38,7 +38,7 @@ export function composeStatus({ store, ...fields }: Fields & { readonly store: E
   };
 }
 
-export const levelOf = (store: EventStore | null): number =>
+export const featureLevelOf = (store: EventStore | null): number =>
   (store === null ? undefined : clusterRow(store.world)?.featureLevel) ?? 1;
 
 /** What is on file, raised by what a leader knows at this very moment. `status` is null while the member takes no part. */

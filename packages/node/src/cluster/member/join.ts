@@ -64,7 +64,7 @@ export async function askToJoin(o: JoinOptions): Promise<JoinAnswer> {
       : RejoinNode.unparsed(o.name, { member: place.old, verdict: o.verdict, address: o.advertise });
   // The same key at the next seed: a number that was minted while the connection broke is not minted twice.
   const requestKey = randomUUID();
-  const members = peerAddressesOf(statuses);
+  const members = pickPeerAddresses(statuses);
   for (const address of addresses) {
     const reply = await o.http.ask("POST", address, apiPaths.cluster.command, commandMs, command, requestKey);
     if (!reply.ok || reply.status >= 500) continue;
@@ -78,7 +78,7 @@ export async function askToJoin(o: JoinOptions): Promise<JoinAnswer> {
 }
 
 /** Whom the one that has applied most knows of. */
-export function peerAddressesOf(statuses: readonly PeerStatus[]): readonly PeerAddress[] {
+export function pickPeerAddresses(statuses: readonly PeerStatus[]): readonly PeerAddress[] {
   const best = statuses.toSorted((a, b) => b.applied - a.applied)[0];
   return (best?.nodes ?? []).flatMap(({ name, member, address }) => (address === null ? [] : [{ name, member, address }]));
 }

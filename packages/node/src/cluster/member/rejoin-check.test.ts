@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { PeerStatus } from "./peer-status.ts";
-import { awaitRejoinCheck, judgeRejoin } from "./rejoin-check.ts";
+import { awaitRejoinCheck, evaluateRejoin } from "./rejoin-check.ts";
 
 const peerStatusOf = (member: number, watermarks: PeerStatus["floors"] = {}): PeerStatus => ({
   clusterId: "00112233445566778899aabbccddeeff",
@@ -22,45 +22,45 @@ const question = { member: 2, voters: [1, 2, 3], applied: 80, last: { term: 4, i
 
 describe("the rejoin check for a restarted member", () => {
   it("takes one voice fewer than a quorum, of distinct voters", () => {
-    expect(judgeRejoin(question, [])).toEqual({ v: "wait", have: 0, need: 1 });
-    expect(judgeRejoin(question, [peerStatusOf(1)])).toEqual({ v: "enough" });
-    expect(judgeRejoin({ ...question, applied: 100, voters: [1, 2, 3, 4, 5] }, [peerStatusOf(1), peerStatusOf(1)])).toEqual({
+    expect(evaluateRejoin(question, [])).toEqual({ v: "wait", have: 0, need: 1 });
+    expect(evaluateRejoin(question, [peerStatusOf(1)])).toEqual({ v: "enough" });
+    expect(evaluateRejoin({ ...question, applied: 100, voters: [1, 2, 3, 4, 5] }, [peerStatusOf(1), peerStatusOf(1)])).toEqual({
       v: "wait",
       have: 1,
       need: 2,
     });
-    expect(judgeRejoin(question, [peerStatusOf(9)])).toEqual({ v: "wait", have: 0, need: 1 });
+    expect(evaluateRejoin(question, [peerStatusOf(9)])).toEqual({ v: "wait", have: 0, need: 1 });
   });
 
   it("believes whoever has applied more about who votes by now", () => {
     const replaced = { ...peerStatusOf(7), voters: [2, 7, 8], applied: 500 };
-    expect(judgeRejoin(question, [replaced])).toEqual({ v: "enough" });
-    expect(judgeRejoin(question, [{ ...replaced, applied: 80 }])).toEqual({ v: "wait", have: 0, need: 1 });
+    expect(evaluateRejoin(question, [replaced])).toEqual({ v: "enough" });
+    expect(evaluateRejoin(question, [{ ...replaced, applied: 80 }])).toEqual({ v: "wait", have: 0, need: 1 });
   });
 
   it("lets a single member start alone", () => {
-    expect(judgeRejoin({ ...question, voters: [2] }, [])).toEqual({ v: "enough" });
+    expect(evaluateRejoin({ ...question, voters: [2] }, [])).toEqual({ v: "enough" });
   });
 
   it("finds an older copy of the disk as soon as anybody knows better", () => {
-    const verdict = judgeRejoin(question, [peerStatusOf(1), peerStatusOf(3, { "2": { term: 5, index: 81 } })]);
+    const verdict = evaluateRejoin(question, [peerStatusOf(1), peerStatusOf(3, { "2": { term: 5, index: 81 } })]);
     expect(verdict).toEqual({
       v: "regressed",
       detail: "n3 knows better: its log ends at 80, but it acknowledged entries up to 81",
     });
-    expect(judgeRejoin({ ...question, term: 4 }, [peerStatusOf(1, { "2": { term: 5, index: 10 } })]).v).toBe("regressed");
+    expect(evaluateRejoin({ ...question, term: 4 }, [peerStatusOf(1, { "2": { term: 5, index: 10 } })]).v).toBe("regressed");
   });
 
   it("does not mistake a member that is behind for one that lost something", () => {
-    expect(judgeRejoin(question, [peerStatusOf(1, { "2": { term: 5, index: 80 }, "3": { term: 9, index: 999 } })])).toEqual({
+    expect(evaluateRejoin(question, [peerStatusOf(1, { "2": { term: 5, index: 80 }, "3": { term: 9, index: 999 } })])).toEqual({
       v: "enough",
     });
   });
 
   it("wants a learner to hear at least one voter", () => {
     const learner = { member: 7, voters: [1, 2, 3], applied: 0, last: { term: 0, index: 0 }, term: 0 };
-    expect(judgeRejoin(learner, []).v).toBe("wait");
-    expect(judgeRejoin(learner, [peerStatusOf(1)]).v).toBe("enough");
+    expect(evaluateRejoin(learner, []).v).toBe("wait");
+    expect(evaluateRejoin(learner, [peerStatusOf(1)]).v).toBe("enough");
   });
 });
 

@@ -29,7 +29,7 @@ export interface Regressed {
 }
 
 /** Judges one round of answers; `statuses` are those of every member that answered. */
-export function judgeRejoin(q: RejoinQuestion, statuses: readonly PeerStatus[]): RejoinVerdict {
+export function evaluateRejoin(q: RejoinQuestion, statuses: readonly PeerStatus[]): RejoinVerdict {
   for (const peer of statuses) {
     const missing = missingBelow(peer.floors[String(q.member)], q.last, q.term);
     if (missing !== null) return { v: "regressed", detail: `${peer.node} knows better: ${missing}` };
@@ -70,7 +70,7 @@ export async function awaitRejoinCheck(p: RejoinParts): Promise<string | null> {
   let named: readonly string[] = [];
   while (!p.ended()) {
     const statuses = await p.ask(named);
-    const judged = judgeRejoin(p.question, statuses);
+    const judged = evaluateRejoin(p.question, statuses);
     if (judged.v === "regressed") return judged.detail;
     if (judged.v === "enough") return null;
     // Kept when whoever named them is not heard this time.

@@ -4,7 +4,7 @@ import type { NodeRow } from "@aether/core/internal/cluster/member/state";
 import { registry } from "@aether/core/internal/registry";
 import { scanningWorld } from "@aether/core/internal/testing/full-scan";
 import { makeAddressBook, routeVia } from "./address-book.ts";
-import { nodeRows, standingOf } from "./rows.ts";
+import { nodeRows, classifyPeer } from "./rows.ts";
 
 const row = (member: number, over: Partial<NodeRow> = {}): NodeRow => ({
   name: `n${member}`,
@@ -27,17 +27,17 @@ const peer = (member: number) => ({ name: `n${member}`, member, address: `192.16
 describe("what rows say of a member that knocks", () => {
   const world = worldOf(row(1), row(7, { name: "n2", retired: [{ member: 2, why: "wiped" }] }), row(3, { left: true }));
   it("welcomes whoever is who it says, and whoever is not known yet", () => {
-    expect(standingOf(world, 1, "n1")).toBe("welcome");
-    expect(standingOf(world, 7, "n2")).toBe("welcome");
-    expect(standingOf(world, 12, "n12")).toBe("welcome");
+    expect(classifyPeer(world, 1, "n1")).toBe("welcome");
+    expect(classifyPeer(world, 7, "n2")).toBe("welcome");
+    expect(classifyPeer(world, 12, "n12")).toBe("welcome");
   });
   it("tells a retired number and one that has left that they are removed", () => {
-    expect(standingOf(world, 2, "n2")).toBe("removed");
-    expect(standingOf(world, 3, "n3")).toBe("removed");
+    expect(classifyPeer(world, 2, "n2")).toBe("removed");
+    expect(classifyPeer(world, 3, "n3")).toBe("removed");
   });
   it("believes nobody under another node's number", () => {
-    expect(standingOf(world, 1, "n2")).toBe("impostor");
-    expect(standingOf(world, 2, "n9")).toBe("impostor");
+    expect(classifyPeer(world, 1, "n2")).toBe("impostor");
+    expect(classifyPeer(world, 2, "n9")).toBe("impostor");
   });
 });
 

@@ -21,7 +21,7 @@ function shown(row: NodeRow): PeerStatus["nodes"][number] {
 }
 
 /** What the rows say of a member number that somebody claims under a node's name. */
-export function standingOf(world: World, id: number, name: string): "welcome" | "removed" | "impostor" {
+export function classifyPeer(world: World, id: number, name: string): "welcome" | "removed" | "impostor" {
   const row = holderOfNumber(world, id);
   if (row === undefined) return "welcome";
   if (row.name !== name) return "impostor";

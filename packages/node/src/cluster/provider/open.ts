@@ -1,9 +1,9 @@
-/** Opens the cluster's cloud provider, with the settings in the log and the secrets that enrolment left on this member's disk. */
+/** Opens the cluster's cloud provider, with the settings in the log and the secrets that enrollment left on this member's disk. */
 import { readFile } from "node:fs/promises";
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
-import { paceOf, processSeams, providerOf } from "@aether/cloud/internal/provider-of";
-import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { parsePace, processSeams, createProvider } from "@aether/cloud/internal/create-provider";
+import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { deriveCa } from "../../base/pki/cluster-ca.ts";
@@ -22,7 +22,7 @@ export async function openProvider(
   machines: unknown,
   { cluster, fleet }: NodeFile,
 ): Promise<OpenProvider | { readonly why: string }> {
-  const settings = cloudSettingsOf(machines);
+  const settings = parseCloudSettings(machines);
   if (settings === null) return { why: "the cluster's configuration in the log does not say which machines it is to have" };
   const secrets = await readSecrets(fleet);
   if ("why" in secrets) return secrets;
@@ -30,8 +30,8 @@ export async function openProvider(
   const seams = processSeams(env);
   try {
     const issuer = edgeIssuer(() => deriveCa(reveal(secrets.clusterSecret), cluster.name));
-    const provider = providerOf({ settings, cluster: cluster.name, env, seams, issuer });
-    return { provider, settings, secrets, pace: paceOf(env), close: seams.close };
+    const provider = createProvider({ settings, cluster: cluster.name, env, seams, issuer });
+    return { provider, settings, secrets, pace: parsePace(env), close: seams.close };
   } catch (error) {
     await seams.close();
     return refusalOf(error);

@@ -14,7 +14,7 @@ import { registry } from "@aether/core/internal/registry";
 import { FolderBusy } from "@aether/store/internal/log/errors";
 import { exists, inspectFolder, lockPath, writeIdentity } from "@aether/store/internal/log/folder";
 import type { FolderIdentity } from "@aether/store/internal/log/keys";
-import { type FolderLock, lockFolder } from "@aether/store/internal/log/level";
+import { type FolderLock, lockFolder } from "@aether/store/internal/log/level-db";
 import { copiedFolder } from "@aether/store/internal/recover/copied-folder";
 import { type Recovered, recoverDisk, type Unusable } from "@aether/store/internal/recover/recover";
 import { openWatermarks } from "../member/watermarks.ts";
@@ -39,7 +39,7 @@ export interface RecoverFolderRequest {
 
 export type RecoveryStep = "copy" | "recover" | "seats" | "identity" | "decide" | "retire" | "place" | "finish";
 export type OnStep = (step: RecoveryStep) => Promise<void>;
-const goOn: OnStep = () => Promise.resolve();
+const ignoreStep: OnStep = () => Promise.resolve();
 
 /** What others told this member: an entry up to here was committed, though this disk may not have it. */
 export interface FolderReport extends Recovered {
@@ -136,7 +136,7 @@ async function lockAll(folders: readonly string[]): Promise<readonly FolderLock[
 }
 
 async function makeParts(request: RecoverFolderRequest, from: FolderIdentity): Promise<FolderReport | Unusable> {
-  const { source, target, clusterId, address, actor, now, onStep = goOn } = request;
+  const { source, target, clusterId, address, actor, now, onStep = ignoreStep } = request;
   const making = recoveringFolder(target);
   await rm(making, { recursive: true, force: true });
   await onStep("copy");
@@ -155,7 +155,10 @@ async function makeParts(request: RecoverFolderRequest, from: FolderIdentity): P
 }
 
 /** From its first write on it is decided: whatever happens, running it again goes on, see {@link finishRecovery}. */
-async function putInPlace({ target, clusterId, onStep = goOn }: RecoverFolderRequest, report: FolderReport): Promise<string> {
+async function putInPlace(
+  { target, clusterId, onStep = ignoreStep }: RecoverFolderRequest,
+  report: FolderReport,
+): Promise<string> {
   const retired = await freeName(target, report.member.old);
   const file: RecoveredFile = { state: "moving", clusterId, member: report.member.id, retired, report };
   await onStep("decide");
@@ -201,7 +204,7 @@ export async function finishRecovery(target: string, clusterId: string): Promise
   if (file.state === "done") return finished;
   const lock = await lockFolder(lockPath(target));
   try {
-    await moveParts(target, file, goOn);
+    await moveParts(target, file, ignoreStep);
   } finally {
     await lock.release();
   }

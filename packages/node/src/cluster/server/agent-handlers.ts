@@ -47,12 +47,12 @@ export const agentHandlers: readonly Handler<AgentParts>[] = [
     const names = query.names.split(",");
     if (names.length > samplesMax) return reject("invalid", `a request names at most ${samplesMax} nodes`, "send several");
     const replies = await agents.ask({ names, topic: "telemetry", withinMs: telemetryMs });
-    return { head: { index: store.applied }, name: "samples", batches: [samplesOf(replies)] };
+    return { head: { index: store.applied }, name: "samples", batches: [decodeSamples(replies)] };
   }),
 ];
 
 /** One at a time, so that the writer can yield to the event loop between them. */
-function* samplesOf(replies: readonly Reply[]): Generator<Sample> {
+function* decodeSamples(replies: readonly Reply[]): Generator<Sample> {
   for (const { name, body, ageMs = 0, unfit } of replies)
     yield { name, ageMs, telemetry: Option.getOrNull(decodeTelemetry(body)), ...(unfit === undefined ? {} : { fault: unfit }) };
 }

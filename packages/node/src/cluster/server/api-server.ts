@@ -1,11 +1,11 @@
 /** Serves the routes that are not raw: HttpApi decodes the request, a handler answers it, HttpApi encodes the answer. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer";
-import { httpApiOf, RequestFaults } from "@aether/core/internal/api/api";
+import { buildHttpApi, RequestFaults } from "@aether/core/internal/api/api";
 import { foldRest } from "@aether/core/internal/api/paths";
 import { problemOf, type ProblemBody } from "@aether/core/internal/api/problem";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { faultsOf } from "@aether/core/internal/kernel/define";
+import { formatIssues } from "@aether/core/internal/kernel/define";
 import { bodyBytesMax, type RouteGroup, type RoutePolicy } from "@aether/core/internal/kernel/route";
 import * as Effect from "effect/Effect";
 import * as Exit from "effect/Exit";
@@ -56,7 +56,7 @@ export async function openApiServer(
       throw new Error("a request reached a route that did not admit it");
     return answer(handler, decoded, raw, index);
   };
-  const api = httpApiOf(groups);
+  const api = buildHttpApi(groups);
   const layers = Object.values(api.groups).map(({ identifier, endpoints }) => {
     const routes = groups.find(({ name }) => name === identifier)?.routes;
     const all = Object.fromEntries(Object.keys(endpoints).map((key) => [key, serve(routes?.[key])]));
@@ -109,7 +109,7 @@ export const requestFaults = (index: Applied) =>
     (error): Effect.Effect<never, HttpApiSchemaError | (ProblemBody & { readonly reason: "invalid" })> => {
       const part = partNames[error.kind];
       if (part === null) return Effect.fail(error);
-      const message = `the request's ${part}: ${faultsOf(error.cause.issue).join("; ")}`;
+      const message = `the request's ${part}: ${formatIssues(error.cause.issue).join("; ")}`;
       return Effect.fail({ ...problemOf(reject("invalid", message, "see /openapi.json"), index()), reason: "invalid" as const });
     },
   );

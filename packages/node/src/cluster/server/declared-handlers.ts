@@ -22,7 +22,8 @@ export const declaredHandlers = (routes: readonly Route[]): Handler<WorldParts>[
     if (list !== undefined) {
       handlers.push(handleLong(route, (d, request) => listTables(d, list, inContext(d, request))));
     }
-    if (command !== undefined) handlers.push(handle(route, (d, request) => submit(d, route, command, request).catch(refusalOf)));
+    if (command !== undefined)
+      handlers.push(handle(route, (d, request) => submit(d, route, command, request).catch(toRejection)));
     return handlers;
   });
 
@@ -41,7 +42,7 @@ async function submit(
 }
 
 /** A command's constructor throws on input that the route's schemas let through. */
-function refusalOf(error: unknown): Rejection {
+function toRejection(error: unknown): Rejection {
   if (error instanceof InvalidCommand) return error.rejection;
   throw error;
 }

@@ -13,7 +13,7 @@ import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { PeerIdentity } from "../../base/pki/certificate-identity.ts";
 import { guardServer, identityOf } from "../../base/pki/guard.ts";
 import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
-import { judge, type Matched } from "./route-policy.ts";
+import { authorize, type Matched } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
 
@@ -156,7 +156,7 @@ export function admitCaller(
   if (url === null) return reject("invalid", "the request's path is not a path", "");
   const method = req.method ?? "GET";
   const address = plainAddress(req.socket.remoteAddress ?? "");
-  const verdict = judge(caller.role, method, url.pathname, tenantOf(caller));
+  const verdict = authorize(caller.role, method, url.pathname, tenantOf(caller));
   if (verdict.v === "open") return { caller, url, route: verdict.route, door: verdict.route, address };
   if (verdict.v === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
   if (verdict.v === "noSuchMethod") {

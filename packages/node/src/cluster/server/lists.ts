@@ -5,7 +5,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RouteList } from "@aether/core/internal/kernel/route";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { tableName, byName, type Stored, type World } from "@aether/core/internal/kernel/world";
-import { ownerOf, ownEvents } from "@aether/core/internal/workloads/scheduler/visibility";
+import { findOwningWorkload, ownEvents } from "@aether/core/internal/workloads/scheduler/visibility";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore, IdRange, Listing } from "@aether/store/internal/types";
 import { entryBatches } from "../../base/http/entry-batches.ts";
@@ -114,7 +114,7 @@ export async function listHistory(
   const at = await readPoint(d, query.consistency ?? "linearizable");
   if (typeof at !== "number") return at;
   const since =
-    caller === undefined || tenantOf(caller) === undefined ? 1 : ownerOf(d.store.world, caller, noun, id)?.row.created;
+    caller === undefined || tenantOf(caller) === undefined ? 1 : findOwningWorkload(d.store.world, caller, noun, id)?.row.created;
   if (since === undefined) return reject("not_found", `your tenant has no ${noun} ${id}`, "see: aether workload list");
   const [index, first] = [d.store.applied, d.store.stats().historyFirst];
   const range = {

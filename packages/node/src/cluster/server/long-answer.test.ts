@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, get, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { BrokenAnswer, textOf } from "../client/answer-body.ts";
+import { BrokenAnswer, readText } from "../client/answer-body.ts";
 import type { LongAnswer } from "./lists.ts";
 import { sendLongAnswer } from "./long-answer.ts";
 
@@ -19,8 +19,8 @@ async function ask(answer: Omit<LongAnswer, "head" | "name">, patienceMs?: numbe
 }
 
 it("is one JSON object, with an item a line", async () => {
-  expect(await textOf(await ask({ batches: [] }))).toBe('{"index":7,"items":[\n]}\n');
-  expect(await textOf(await ask({ batches: [["a\n"], [], [2]], next: () => "b" }))).toBe(
+  expect(await readText(await ask({ batches: [] }))).toBe('{"index":7,"items":[\n]}\n');
+  expect(await readText(await ask({ batches: [["a\n"], [], [2]], next: () => "b" }))).toBe(
     '{"index":7,"items":[\n"a\\n",\n2\n],"next":"b"}\n',
   );
 });
@@ -34,7 +34,7 @@ it("lets others run between items that take long to make", async () => {
       yield order.push("item");
     }
   }
-  await textOf(await ask({ batches: [slow()] }));
+  await readText(await ask({ batches: [slow()] }));
   expect(order).toEqual(["item", "other", "item", "other", "item", "other"]);
 });
 
@@ -46,7 +46,7 @@ it("makes no more than the sockets hold for a reader that stops, and gives it up
   const message = await ask({ batches: [large()], close: () => void (closed = true) }, 300);
   await expect.poll(() => closed, { timeout: 20_000 }).toBe(true);
   expect(made).toBeLessThan(500);
-  expect(await textOf(message)).toBeInstanceOf(BrokenAnswer);
+  expect(await readText(message)).toBeInstanceOf(BrokenAnswer);
 });
 
 function* failing(): Generator<string> {
@@ -55,5 +55,5 @@ function* failing(): Generator<string> {
 }
 
 it("does not look whole when it could not be finished", async () => {
-  expect(await textOf(await ask({ batches: [failing()] }))).toBeInstanceOf(BrokenAnswer);
+  expect(await readText(await ask({ batches: [failing()] }))).toBeInstanceOf(BrokenAnswer);
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
 import { roles } from "@aether/core/internal/kernel/event";
 import { fillPath } from "@aether/core/internal/kernel/route";
-import { judge } from "./route-policy.ts";
+import { authorize } from "./route-policy.ts";
 
 const released = readFileSync(new URL("../../../../../fixtures/api/roles-0.2.0.txt", import.meta.url), "utf8")
   .trim()
@@ -14,8 +14,8 @@ describe("role × route", () => {
     const today = released.map((line) => {
       const [method = "", path = ""] = line.split(" ");
       const example = fillPath(path, (_name, isRest) => (isRest ? "a/b" : "n1"));
-      const admitted = roles.filter((role) => judge(role, method, example).v === "open").toSorted();
-      const verdict = judge("member", method, example);
+      const admitted = roles.filter((role) => authorize(role, method, example).v === "open").toSorted();
+      const verdict = authorize("member", method, example);
       return `${method} ${path} ${admitted.join(",")}${"route" in verdict && verdict.route.always === true ? " always" : ""}`;
     });
     expect(today).toEqual(released);
@@ -37,7 +37,7 @@ describe("role × route", () => {
       routeGroups
         .flatMap(({ name, routes }) => {
           const keys = Object.entries(routes).flatMap(([key, { method, path }]) =>
-            judge(
+            authorize(
               role,
               method,
               fillPath(path, () => "x"),
@@ -68,11 +68,11 @@ describe("role × route", () => {
   });
 
   it("has no route for a path or a method that nobody named", () => {
-    expect(judge("operator", "GET", "/v1/riddles")).toEqual({ v: "noSuchPath" });
-    expect(judge("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ v: "noSuchPath" });
-    expect(judge("operator", "DELETE", "/v1/nodes/n1")).toEqual({ v: "noSuchMethod", allowed: ["GET"] });
-    expect(judge("operator", "GET", "/v1/peer/append").v).toBe("forbidden");
-    expect(judge("member", "PUT", "/v1/settings/a/b").v).toBe("forbidden");
-    expect(judge("operator", "PUT", "/v1/settings/a/b").v).toBe("open");
+    expect(authorize("operator", "GET", "/v1/riddles")).toEqual({ v: "noSuchPath" });
+    expect(authorize("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ v: "noSuchPath" });
+    expect(authorize("operator", "DELETE", "/v1/nodes/n1")).toEqual({ v: "noSuchMethod", allowed: ["GET"] });
+    expect(authorize("operator", "GET", "/v1/peer/append").v).toBe("forbidden");
+    expect(authorize("member", "PUT", "/v1/settings/a/b").v).toBe("forbidden");
+    expect(authorize("operator", "PUT", "/v1/settings/a/b").v).toBe("open");
   });
 });

@@ -18,7 +18,7 @@ export type Verdict =
 const compiled = allRoutes.map((route) => ({ route, pattern: pathPattern(route.path) }));
 
 /** `path` is the request's path without its query. HEAD counts as GET. `tenant` is the caller's. */
-export function judge(role: Role, method: string, path: string, tenant?: string): Verdict {
+export function authorize(role: Role, method: string, path: string, tenant?: string): Verdict {
   const asked = method === "HEAD" ? "GET" : method;
   const here = compiled.filter(({ pattern }) => pattern.test(path)).map(({ route }) => route);
   const route = here.find((one) => one.method === asked);

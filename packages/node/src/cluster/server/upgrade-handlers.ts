@@ -5,7 +5,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { unannounced } from "@aether/core/internal/cluster/upgrade/decide";
 import type { Answer } from "@aether/store/internal/types";
 import { clusterRow } from "../member/rows.ts";
-import { settledLevel } from "../member/levels.ts";
+import { settledFeatureLevel } from "../member/feature-levels.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
 import type { MemberReleases } from "../upgrade/member-releases.ts";
@@ -48,7 +48,7 @@ async function finalize(o: UpgradeParts): Promise<typeof FinalizeAnswer.Type | R
   if (typeof index !== "number") return index;
   const statuses = await o.statuses();
   const from = clusterRow(o.store.world)?.featureLevel ?? 1;
-  const level = settledLevel(o.store, statuses, 0);
+  const level = settledFeatureLevel(o.store, statuses, 0);
   if (level === null)
     return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);
   const command = RaiseFeatureLevel.of(o.cluster.name, { level });

@@ -2,11 +2,11 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   encodeHello,
-  judgeHello,
+  validateHello,
   levelFeature,
   parseHello,
   type Hello,
-  type HelloJudge,
+  type HelloContext,
   type Incarnations,
 } from "./handshake.ts";
 import { decodeChunk, encodeChunk, encodeWord, parseWord, type SnapshotWord } from "./snapshot-words.ts";
@@ -97,13 +97,13 @@ describe("snapshot chunks", () => {
 
 it("a peer is refused from one feature level below the cluster's", () => {
   const incarnations = { admit: () => true } as unknown as Incarnations;
-  const judge: HelloJudge = { cluster: hello.cluster, self: 2, standing: () => "welcome", incarnations, level: () => 3 };
-  const verdicts = [2, 3, 4].map((level) => judgeHello(judge, { ...hello, features: [levelFeature(level)] }, "n1", null));
+  const judge: HelloContext = { cluster: hello.cluster, self: 2, standing: () => "welcome", incarnations, level: () => 3 };
+  const verdicts = [2, 3, 4].map((level) => validateHello(judge, { ...hello, features: [levelFeature(level)] }, "n1", null));
   expect(verdicts).toEqual(["tooOld", null, null]);
 });
 
 it("a member with other lease times is refused", () => {
   const incarnations = { admit: () => true } as unknown as Incarnations;
-  const judge: HelloJudge = { cluster: hello.cluster, self: 2, standing: () => "welcome", incarnations };
-  expect(judgeHello(judge, { ...hello, features: ["time-scale:0.5"] }, "n1", null)).toBe("otherTimeScale");
+  const judge: HelloContext = { cluster: hello.cluster, self: 2, standing: () => "welcome", incarnations };
+  expect(validateHello(judge, { ...hello, features: ["time-scale:0.5"] }, "n1", null)).toBe("otherTimeScale");
 });

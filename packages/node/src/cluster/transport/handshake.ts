@@ -69,12 +69,12 @@ const isNodeId = (x: unknown): x is NodeId => Number.isInteger(x) && (x as numbe
 const isShortText = (x: unknown): x is string => typeof x === "string" && x.length <= textMax;
 
 /** What this node knows of a member id that claims to be `name` (the certificate's). Unknown ids are welcome: they may be newer than we are. */
-export type Standing = "welcome" | "removed" | "impostor";
+export type PeerAdmission = "welcome" | "removed" | "impostor";
 
-export interface HelloJudge {
+export interface HelloContext {
   readonly cluster: string;
   readonly self: NodeId;
-  readonly standing: (id: NodeId, name: string) => Standing;
+  readonly standing: (id: NodeId, name: string) => PeerAdmission;
   readonly incarnations: Incarnations;
   /** The cluster's feature level. A peer that reads less would end at the first event that it does not know. Default: 1. */
   readonly level?: (() => number) | undefined;
@@ -82,7 +82,7 @@ export interface HelloJudge {
 
 /** How a greeting names the newest feature level that its sender reads. */
 export const levelFeature = (level: number): string => `level:${level}`;
-const levelOf = ({ features }: Hello): number =>
+const parseFeatureLevel = ({ features }: Hello): number =>
   Math.max(1, ...features.map((one) => Number(/^level:(\d+)$/.exec(one)?.[1] ?? 1)));
 
 /** Only a build for tests names its scale of lease times. Any member may lead next, so all must wait as long. */
@@ -91,13 +91,13 @@ const hasSameTimeScale = ({ features }: Hello): boolean =>
   features.find((one) => one.startsWith("time-scale:")) === timeScaleFeatures[0];
 
 /** Null when the greeting is fine. `expected` is the id that was dialled, null for whoever dialled us. */
-export function judgeHello(j: HelloJudge, hello: Hello, name: string, expected: NodeId | null): CloseReason | null {
+export function validateHello(j: HelloContext, hello: Hello, name: string, expected: NodeId | null): CloseReason | null {
   if (hello.cluster !== j.cluster) return "wrongCluster";
   if (hello.to !== j.self) return "notMe";
   if (hello.from === j.self || (expected !== null && hello.from !== expected)) return expected === null ? "impostor" : "notMe";
   const standing = j.standing(hello.from, name);
   if (standing !== "welcome") return standing;
-  if (levelOf(hello) < (j.level?.() ?? 1)) return "tooOld";
+  if (parseFeatureLevel(hello) < (j.level?.() ?? 1)) return "tooOld";
   if (!hasSameTimeScale(hello)) return "otherTimeScale";
   return j.incarnations.admit(hello.from, hello.incarnation) ? null : "olderIncarnation";
 }

@@ -7,12 +7,12 @@ import type { EncodedFrame } from "./frames.ts";
 import {
   closeCodes,
   encodeHello,
-  judgeHello,
+  validateHello,
   parseHello,
   type Channel,
   type CloseReason,
   type Hello,
-  type HelloJudge,
+  type HelloContext,
 } from "./handshake.ts";
 import type { TransportLimits } from "./limits.ts";
 import { acknowledgeBytes } from "./slow-link.ts";
@@ -27,7 +27,7 @@ export interface InboundSocket {
 }
 
 export interface InboundOptions {
-  readonly judge: HelloJudge;
+  readonly judge: HelloContext;
   readonly hello: Omit<Hello, "to">;
   readonly limits: TransportLimits;
   readonly now: () => number;
@@ -136,7 +136,7 @@ export class Inbound {
   #greet(entry: Entry, data: Buffer, isBinary: boolean): void {
     const hello = isBinary ? null : parseHello(data);
     if (hello === null) return this.#refuse(entry, "badHello", 0);
-    const fault = judgeHello(this.#o.judge, hello, entry.name, null);
+    const fault = validateHello(this.#o.judge, hello, entry.name, null);
     if (fault === "removed") entry.send(this.#o.removedFrame(hello.from));
     if (fault !== null) return this.#refuse(entry, fault, hello.from);
     entry.from = hello.from;

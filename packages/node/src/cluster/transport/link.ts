@@ -14,17 +14,17 @@ import {
   closeCodes,
   closeReason,
   encodeHello,
-  judgeHello,
+  validateHello,
   parseHello,
   type Channel,
   type Hello,
-  type HelloJudge,
+  type HelloContext,
 } from "./handshake.ts";
 import type { TransportLimits } from "./limits.ts";
 
 /** What all connections of one transport share. */
 export interface LinkContext {
-  readonly judge: HelloJudge;
+  readonly judge: HelloContext;
   readonly hello: Omit<Hello, "to">;
   readonly tls: ClientTlsOptions;
   readonly isRevoked: IsRevoked;
@@ -140,16 +140,16 @@ export class Link {
     return true;
   }
 
-  /** Pings, and ends what has been silent for too long. `judging` false: we ourselves were asleep, so silence proves nothing. */
-  sweep(now: number, judging: boolean): void {
+  /** Pings, and ends what has been silent for too long. `validation` false: we ourselves were asleep, so silence proves nothing. */
+  sweep(now: number, validation: boolean): void {
     const c = this.#connection;
     if (c === null) return;
     const { limits } = this.#context;
-    if (judging && !c.open && c.socket !== null && now - c.since > limits.dialTimeoutMs + limits.greetingMs) {
+    if (validation && !c.open && c.socket !== null && now - c.since > limits.dialTimeoutMs + limits.greetingMs) {
       return this.#drop("no greeting");
     }
     if (!c.open) return;
-    if (judging && now - c.heardAt > limits.silentMs) return this.#drop("silent");
+    if (validation && now - c.heardAt > limits.silentMs) return this.#drop("silent");
     ping(c, now);
   }
 
@@ -263,7 +263,7 @@ export class Link {
     const hello = parseHello(data);
     if (hello === null) return refuse("badHello");
     if (believed === null) return refuse("impostor");
-    const fault = judgeHello(this.#context.judge, hello, believed, this.#peer.id);
+    const fault = validateHello(this.#context.judge, hello, believed, this.#peer.id);
     if (fault !== null) return refuse(fault);
     c.open = true;
     c.incarnation = hello.incarnation;

@@ -100,8 +100,8 @@ export class PeerLine {
     }
   }
 
-  sweep(now: number, judging: boolean): void {
-    for (const link of [this.#append, this.#control, this.snapshot]) link.sweep(now, judging);
+  sweep(now: number, validation: boolean): void {
+    for (const link of [this.#append, this.#control, this.snapshot]) link.sweep(now, validation);
   }
 
   outlive(current: number): void {

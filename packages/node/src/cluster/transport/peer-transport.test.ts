@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { afterEach, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { clientTls, websocketTls, type TlsMaterial } from "../../base/pki/tls.ts";
-import { closeReason, encodeHello, type Channel, type Hello, type Standing } from "./handshake.ts";
+import { closeReason, encodeHello, type Channel, type Hello, type PeerAdmission } from "./handshake.ts";
 import { clusterId, introduce, isOpen, makeLab, until, type LabMember as Member } from "./testing/transport-lab.ts";
 
 const { cleanup, material, meet, start, startRelay, tearDown } = makeLab();
@@ -190,7 +190,8 @@ describe("messages between members", () => {
   });
 });
 
-const nineIsGone = (id: NodeId, name: string): Standing => (id === 9 ? "removed" : name === `n${id}` ? "welcome" : "impostor");
+const nineIsGone = (id: NodeId, name: string): PeerAdmission =>
+  id === 9 ? "removed" : name === `n${id}` ? "welcome" : "impostor";
 
 describe("the handshake between members", () => {
   it("turns away whoever means another member, another cluster, or says something else", async () => {

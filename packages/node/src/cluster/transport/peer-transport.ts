@@ -15,7 +15,7 @@ import type { IsRevoked, PeerIdentity } from "../../base/pki/certificate-identit
 import { clientTls, type TlsMaterial } from "../../base/pki/tls.ts";
 import { DialSlots } from "./dial-slots.ts";
 import { clusterMark, decodeFrame, encodeFrames, frameBytesMax } from "./frames.ts";
-import { Incarnations, type Channel, type CloseReason, type HelloJudge, type Standing } from "./handshake.ts";
+import { Incarnations, type Channel, type CloseReason, type HelloContext, type PeerAdmission } from "./handshake.ts";
 import { Inbound, type InboundSocket } from "./inbound.ts";
 import { defaultTransportLimits, type TransportLimits } from "./limits.ts";
 import type { LinkContext } from "./link.ts";
@@ -40,8 +40,8 @@ export interface PeerTransportOptions {
   /** Where snapshots from peers are put. */
   readonly snapshots: SnapshotStore;
   /** What this node knows of a member id that a certificate of `name` claims. Unknown ids are "welcome". */
-  readonly standing: (id: NodeId, name: string) => Standing;
-  readonly level?: HelloJudge["level"];
+  readonly standing: (id: NodeId, name: string) => PeerAdmission;
+  readonly level?: HelloContext["level"];
   readonly limits?: Partial<TransportLimits>;
   /** A peer that dialled us says where it listens: perhaps somewhere else than we dial. Told from a microtask. */
   readonly onAddress?: (id: NodeId, address: string) => void;
@@ -120,7 +120,7 @@ class MutualTlsTransport implements PeerTransport {
         this.#inbound.outlive(id, current);
       },
     });
-    const judge: HelloJudge = { cluster: o.clusterId, self: o.self.id, standing: o.standing, level: o.level, incarnations };
+    const judge: HelloContext = { cluster: o.clusterId, self: o.self.id, standing: o.standing, level: o.level, incarnations };
     const { id: from, ...self } = o.self;
     const hello = { cluster: o.clusterId, from, ...self };
     const isRevoked = o.isRevoked ?? (() => false);
@@ -327,9 +327,9 @@ class MutualTlsTransport implements PeerTransport {
   #sweep(): void {
     const at = this.#context.now();
     // When this process itself was stopped or stalled, the peers' words may lie unread in the kernel: judge next time.
-    const judging = at - this.#sweptAt < 2 * this.#limits.pingMs;
+    const validation = at - this.#sweptAt < 2 * this.#limits.pingMs;
     this.#sweptAt = at;
-    for (const line of this.#lines.values()) line.sweep(at, judging);
-    if (judging) this.#inbound.sweep(at);
+    for (const line of this.#lines.values()) line.sweep(at, validation);
+    if (validation) this.#inbound.sweep(at);
   }
 }

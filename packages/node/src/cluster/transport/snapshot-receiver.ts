@@ -75,11 +75,11 @@ export class SnapshotReceiver {
   async #offer(socket: InboundSocket, word: SnapshotWord | null): Promise<void> {
     if (word?.t !== "offer") return socket.close("junk");
     const { stream: id, term, meta } = word;
-    const say = (answer: SnapshotWord): void => void socket.send(encodeWord(answer));
+    const reply = (answer: SnapshotWord): void => void socket.send(encodeWord(answer));
     const active = this.#stream;
     // A leader of a later term has the better claim, and a sender that comes again has given up its earlier stream.
     if (active !== null && active.socket.from !== socket.from && active.term >= term) {
-      return say({ t: "refuse", stream: id, why: `a snapshot from member ${active.socket.from} is on its way in` });
+      return reply({ t: "refuse", stream: id, why: `a snapshot from member ${active.socket.from} is on its way in` });
     }
     this.#stream = null;
     if (this.#o.store.has(meta)) return this.#installed(socket, id, term, meta);
@@ -87,7 +87,7 @@ export class SnapshotReceiver {
       const writer = await this.#o.store.begin(meta);
       this.#writer = writer;
       this.#stream = { socket, id, term, meta, writer, offset: writer.offset };
-      say({ t: "accept", stream: id, resumeAt: writer.offset });
+      reply({ t: "accept", stream: id, resumeAt: writer.offset });
     } catch (error) {
       await this.#failed(socket, id, meta, error);
     }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
-import { parseRelease, type Release } from "@aether/core/internal/cluster/upgrade/release";
+import { parseAetherRelease, type AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { runToEnd } from "../../host/run-to-end.ts";
 
@@ -14,25 +14,25 @@ import { runToEnd } from "../../host/run-to-end.ts";
 export const bundleBytesMax = 512 * 1024 * 1024;
 const programMs = 300_000;
 
-export async function sha256Of(file: string): Promise<string> {
+export async function hashFile(file: string): Promise<string> {
   const digest = createHash("sha256");
   for await (const chunk of createReadStream(file, { highWaterMark: 1 << 20 })) digest.update(chunk as Buffer);
   return digest.digest("hex");
 }
 
 /** Unpacks into a new folder and says which release it is. Rejects with the reason when it is no whole bundle. Runs nothing of it. */
-export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Promise<Release> {
+export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Promise<AetherRelease> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await runProgram("tar", ["-xzf", "-", "-C", folder, "--strip-components=1", "--no-same-owner"], programMs, archive);
   const [daemon, platform] = await Promise.all([
     readFile(join(folder, "aetherd.js")),
-    platformOf(join(folder, "bin/node")),
+    detectPlatform(join(folder, "bin/node")),
   ]).catch(() => {
     throw new Error("it has no aether/aetherd.js and aether/bin/node");
   });
   const file = join(folder, "release.json");
   const manifest = await readIfThere(file);
-  const release = manifest === null ? firstRelease(platform) : parseRelease(manifest);
+  const release = manifest === null ? firstRelease(platform) : parseAetherRelease(manifest);
   if (release === null) throw new Error("its release.json is not a manifest");
   if (manifest === null) await writeFile(file, `${JSON.stringify(release)}\n`);
   const build = release.id.split("+")[1];
@@ -46,7 +46,7 @@ export const buildOf = (daemon: Uint8Array, node: string): string =>
   createHash("sha256").update(daemon).update(node).digest("hex").slice(0, 12);
 
 /** By `e_machine` of the ELF header, see elf(5). */
-async function platformOf(node: string): Promise<string> {
+async function detectPlatform(node: string): Promise<string> {
   const header = await buffer(createReadStream(node, { end: 19 }));
   return header.readUInt16LE(18) === 183 ? "linux-arm64" : "linux-x64";
 }

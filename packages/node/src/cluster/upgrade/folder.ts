@@ -3,7 +3,7 @@ import { readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
 import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
-import { FailedTrial, parseRelease, ReleaseId, type Release } from "@aether/core/internal/cluster/upgrade/release";
+import { FailedTrial, parseAetherRelease, ReleaseId, type AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { releaseIdPattern } from "@aether/core/internal/cluster/upgrade/versions";
 
 const ProcessId = Schema.Struct({ pid: Schema.Number, start: Schema.String });
@@ -55,12 +55,12 @@ export class ReleaseFolder {
     return writePrivateFile(this.selectionFile, `${JSON.stringify(selection, null, 2)}\n`);
   }
 
-  async find(id: string): Promise<Release | null> {
+  async find(id: string): Promise<AetherRelease | null> {
     if (!releaseIdPattern.test(id)) return null;
-    return parseRelease(await readFile(join(this.folderOf(id), "release.json"), "utf8").catch(() => ""));
+    return parseAetherRelease(await readFile(join(this.folderOf(id), "release.json"), "utf8").catch(() => ""));
   }
 
-  async list(): Promise<readonly Release[]> {
+  async list(): Promise<readonly AetherRelease[]> {
     const found = await Promise.all((await this.#names()).map((name) => this.find(name)));
     return found.filter((release) => release !== null);
   }

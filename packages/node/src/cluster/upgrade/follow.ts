@@ -2,8 +2,8 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Release } from "@aether/core/internal/cluster/upgrade/release";
-import { compareVersions, levelFault } from "@aether/core/internal/cluster/upgrade/versions";
+import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
+import { compareVersions, checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
 import { openHttpClient } from "../client/http-client.ts";
 import type { Log } from "../../base/process/log.ts";
 import type { ClientTlsOptions } from "../../base/pki/tls.ts";
@@ -14,7 +14,7 @@ import { lackOfRoom } from "./upload.ts";
 
 export interface Follower {
   readonly folder: ReleaseFolder;
-  readonly running: Release;
+  readonly running: AetherRelease;
   readonly tls: ClientTlsOptions;
   readonly dialAt: (address: string) => string;
   readonly log: Log;
@@ -42,7 +42,7 @@ export async function followCluster(f: Follower, statuses: readonly Status[]): P
       f.log.warn("release-not-fetched", { release: id, why: (error as Error).message });
     }
   }
-  return levelFault(f.running, Math.max(1, ...statuses.map(({ clusterLevel = 1 }) => clusterLevel)))?.message ?? null;
+  return checkFeatureLevel(f.running, Math.max(1, ...statuses.map(({ clusterLevel = 1 }) => clusterLevel)))?.message ?? null;
 }
 
 /** Of two that are run by as many, the newer one. Null when most run what was installed. */

@@ -1,11 +1,11 @@
 /** What a running daemon does with releases: it receives, stages and activates them, one thing at a time. */
 import { rm } from "node:fs/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import type { MemberRelease, Release } from "@aether/core/internal/cluster/upgrade/release";
-import { levelFault } from "@aether/core/internal/cluster/upgrade/versions";
+import type { MemberRelease, AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
+import { checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Log } from "../../base/process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
-import { sha256Of } from "./archive.ts";
+import { hashFile } from "./archive.ts";
 import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./folder.ts";
 import { ownProgram } from "./program.ts";
 import { spareRefusal } from "./spare.ts";
@@ -15,10 +15,10 @@ import { lackOfRoom, receivePart, uploadFile, type Part } from "./upload.ts";
 
 export class MemberReleases {
   readonly folder: ReleaseFolder;
-  readonly running: Release = ownProgram().release;
+  readonly running: AetherRelease = ownProgram().release;
   readonly #log: Log;
   #selection: Selection = nothingSelected;
-  #staged: readonly Release[] = [];
+  #staged: readonly AetherRelease[] = [];
   #upgrading = isOnTrial();
   #hasFollowed = false;
   #queue: Promise<unknown> = Promise.resolve();
@@ -74,11 +74,11 @@ export class MemberReleases {
   }
 
   /** Of the bundle that was received. */
-  stage(id: string, sha256: string): Promise<Release | Rejection> {
+  stage(id: string, sha256: string): Promise<AetherRelease | Rejection> {
     return this.#inTurn(async () => {
       const archive = uploadFile(this.folder, sha256);
       try {
-        const isWhole = (await this.folder.find(id)) !== null || (await sha256Of(archive).catch(() => "")) === sha256;
+        const isWhole = (await this.folder.find(id)) !== null || (await hashFile(archive).catch(() => "")) === sha256;
         if (!isWhole) return reject("conflict", "the bundle has not arrived whole", "run this again: it is sent anew");
         const release = await stageBundle(this.folder, archive, id);
         await this.#preserveRunning(release);
@@ -107,7 +107,7 @@ export class MemberReleases {
       this.#upgrading = true;
       let isActivated = false;
       try {
-        const refusal = judgeActivation(release, await gather());
+        const refusal = validateActivation(release, await gather());
         if (refusal !== null) return refusal;
         await this.folder.select({ ...this.#selection, current, failed: null, trial: { ...trial, supervisor: null } });
         isActivated = true;
@@ -119,7 +119,7 @@ export class MemberReleases {
   }
 
   /** The id to go back to. A daemon that runs from its sources goes back to them. */
-  async #preserveRunning(staged?: Release): Promise<string | null> {
+  async #preserveRunning(staged?: AetherRelease): Promise<string | null> {
     const { files } = ownProgram();
     return files === null ? null : (await preserve(this.folder, this.running, files, staged)).id;
   }
@@ -134,8 +134,11 @@ export class MemberReleases {
   }
 }
 
-export function judgeActivation(release: Release, [own, ...others]: readonly [PeerStatus, ...PeerStatus[]]): Rejection | null {
-  const fault = levelFault(release, own.clusterLevel ?? 1);
+export function validateActivation(
+  release: AetherRelease,
+  [own, ...others]: readonly [PeerStatus, ...PeerStatus[]],
+): Rejection | null {
+  const fault = checkFeatureLevel(release, own.clusterLevel ?? 1);
   if (fault !== null) return reject("feature_level", fault.message, fault.hint);
   const busy = others.find(({ upgrading }) => upgrading === true);
   if (busy !== undefined)

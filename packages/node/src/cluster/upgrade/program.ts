@@ -1,7 +1,7 @@
 /** The program that this process runs, and how it becomes another one. */
 import { accessSync, constants, openSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Release } from "@aether/core/internal/cluster/upgrade/release";
+import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { identifyRelease, ownPlatform } from "./identify.ts";
 
 /** Where the parts of a release can be read. */
@@ -13,7 +13,7 @@ export interface ProgramFiles {
 }
 
 export interface Program {
-  readonly release: Release;
+  readonly release: AetherRelease;
   /** Null while it runs from its sources. */
   readonly files: ProgramFiles | null;
 }
@@ -36,7 +36,7 @@ export function ownProgram(): Program {
 export type CommandLine = readonly [string, ...string[]];
 
 /** What starts the release in `folder`. */
-export const commandLineOf = (folder: string, { nodeOptions }: Release, args: readonly string[]): CommandLine => [
+export const commandLineOf = (folder: string, { nodeOptions }: AetherRelease, args: readonly string[]): CommandLine => [
   join(folder, "bin/node"),
   ...nodeOptions,
   join(folder, "aetherd.js"),

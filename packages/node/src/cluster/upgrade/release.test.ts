@@ -6,14 +6,14 @@ import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { makeLog } from "../../base/process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { releaseOfMost } from "./follow.ts";
-import { judgeActivation, MemberReleases } from "./member-releases.ts";
+import { validateActivation, MemberReleases } from "./member-releases.ts";
 import { uploadFile } from "./upload.ts";
 
 describe("a member that is asked to restart for an upgrade", () => {
   const leader = { node: "n2", member: 2, address: "n2:7400" };
   const statuses = (member: number, more: Partial<PeerStatus> = {}) =>
     ({ member, node: `n${member}`, voters: [1, 2, 3], applied: 5_000, leader, ...more }) as PeerStatus;
-  const refusal = (...all: [PeerStatus, ...PeerStatus[]]) => judgeActivation(firstRelease("linux-x64"), all)?.reason;
+  const refusal = (...all: [PeerStatus, ...PeerStatus[]]) => validateActivation(firstRelease("linux-x64"), all)?.reason;
 
   it("does so only while a quorum stands without it", () => {
     expect(refusal(statuses(1), statuses(2), statuses(3))).toBeUndefined();

@@ -4,7 +4,7 @@ import { copyFile, link, mkdir, readdir, rename, rm, stat, writeFile } from "nod
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { syncFile, syncFolder } from "@aether/cloud/internal/local/durable-file";
-import { parseRelease, type Release } from "@aether/core/internal/cluster/upgrade/release";
+import { parseAetherRelease, type AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
 import { orMissing } from "@aether/store/internal/log/folder";
 import { runProgram, unpack } from "./archive.ts";
@@ -17,11 +17,11 @@ import { lackOfRoom } from "./upload.ts";
 const selfTestMs = 60_000;
 
 /** Rejects with the reason when the archive is not this release, or does not run on this machine. */
-export function stageBundle(folder: ReleaseFolder, archive: string, id: string): Promise<Release> {
-  return put(folder, id, async (draft) => {
+export function stageBundle(folder: ReleaseFolder, archive: string, id: string): Promise<AetherRelease> {
+  return put(folder, id, async (temporary) => {
     const full = await lackOfRoom(folder, (await stat(archive)).size);
     if (full !== null) throw new Error(full.message);
-    const release = await unpack(paced(archive, join(draft, "bin/node")), draft);
+    const release = await unpack(paced(archive, join(temporary, "bin/node")), temporary);
     if (release.id !== id) throw new Error(`the bundle is of ${release.id}, not of ${id}`);
     if (release.platform !== ownPlatform)
       throw new Error(`the bundle is for ${release.platform}, and this machine is ${ownPlatform}`);
@@ -30,19 +30,24 @@ export function stageBundle(folder: ReleaseFolder, archive: string, id: string):
 }
 
 /** Copies an installed release, so that there is a way back whatever becomes of the installation. `staged` lends what is the same or gone. */
-export function preserve(folder: ReleaseFolder, release: Release, files: ProgramFiles, staged?: Release): Promise<Release> {
+export function preserve(
+  folder: ReleaseFolder,
+  release: AetherRelease,
+  files: ProgramFiles,
+  staged?: AetherRelease,
+): Promise<AetherRelease> {
   const lender = staged === undefined ? files.root : folder.folderOf(staged.id);
-  return put(folder, release.id, async (draft) => {
-    const node = join(draft, "bin/node");
+  return put(folder, release.id, async (temporary) => {
+    const node = join(temporary, "bin/node");
     await mkdir(dirname(node), { recursive: true, mode: 0o700 });
     const copyNode = () => writeFile(node, paced(files.node, node), { mode: 0o755 });
     await (staged?.node === release.node ? link(join(lender, "bin/node"), node).catch(copyNode) : copyNode());
-    await copyFile(files.daemon, join(draft, "aetherd.js"));
-    await writeFile(join(draft, "package.json"), '{ "type": "module" }\n');
-    await writeFile(join(draft, "release.json"), `${JSON.stringify(release)}\n`);
+    await copyFile(files.daemon, join(temporary, "aetherd.js"));
+    await writeFile(join(temporary, "package.json"), '{ "type": "module" }\n');
+    await writeFile(join(temporary, "release.json"), `${JSON.stringify(release)}\n`);
     for (const { name, from } of modulesOf(files.root, lender)) {
-      await mkdir(dirname(join(draft, name)), { recursive: true });
-      await copyFile(from, join(draft, name));
+      await mkdir(dirname(join(temporary, name)), { recursive: true });
+      await copyFile(from, join(temporary, name));
     }
     return release;
   });
@@ -69,34 +74,38 @@ function modulesOf(root: string, lender: string): ReturnType<typeof moduleFiles>
   }
 }
 
-async function put(folder: ReleaseFolder, id: string, fill: (draft: string) => Promise<Release>): Promise<Release> {
+async function put(
+  folder: ReleaseFolder,
+  id: string,
+  fill: (temporary: string) => Promise<AetherRelease>,
+): Promise<AetherRelease> {
   const there = await folder.find(id);
   if (there !== null) return there;
-  const draft = folder.scratch(id);
-  await remove(draft);
+  const staging = folder.scratch(id);
+  await remove(staging);
   try {
-    const release = await fill(draft);
-    await selfTest(draft, release);
-    for (const name of [...(await readdir(draft, { recursive: true })), "."]) await syncFile(join(draft, name));
+    const release = await fill(staging);
+    await selfTest(staging, release);
+    for (const name of [...(await readdir(staging, { recursive: true })), "."]) await syncFile(join(staging, name));
     await remove(folder.folderOf(id));
-    await rename(draft, folder.folderOf(id));
+    await rename(staging, folder.folderOf(id));
     await syncFolder(folder.path);
     return release;
   } finally {
-    await remove(draft);
+    await remove(staging);
   }
 }
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
 /** Its Node starts here, its compiled modules load, and it is what its manifest says. */
-async function selfTest(folder: string, release: Release): Promise<void> {
+async function selfTest(folder: string, release: AetherRelease): Promise<void> {
   const isFirst = release.id === firstReleaseId;
   const [node, ...args] = commandLineOf(folder, release, [isFirst ? "--version" : "--release"]);
   const said = await runProgram(node, args, selfTestMs).catch((error: Error) => {
     const cause = error.message.endsWith("EACCES") ? " (is the data folder mounted noexec?)" : "";
     throw new Error(`${release.id} does not start on this machine: ${error.message}${cause}`);
   });
-  const id = isFirst ? said.trim().replace("aetherd ", "") : parseRelease(said)?.id;
+  const id = isFirst ? said.trim().replace("aetherd ", "") : parseAetherRelease(said)?.id;
   if (id !== release.id) throw new Error(`the program calls itself ${id ?? "nothing"}, not ${release.id}`);
 }

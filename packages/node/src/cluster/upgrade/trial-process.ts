@@ -1,6 +1,6 @@
 /** A release on trial, as the child of the one before it. */
 import { spawn } from "node:child_process";
-import { startOf, type ProcessId } from "@aether/cloud/internal/local/process-table";
+import { readStartTime, type ProcessId } from "@aether/cloud/internal/local/process-table";
 import { complaintIn } from "./archive.ts";
 import type { CommandLine } from "./program.ts";
 
@@ -51,7 +51,7 @@ export function startOnTrial([program, ...args]: CommandLine): TrialProcess {
   });
   const pid = child.pid ?? 0;
   return {
-    id: { pid, start: startOf(pid) ?? "ended" },
+    id: { pid, start: readStartTime(pid) ?? "ended" },
     ending: () => ending,
     stop: async (signal) => {
       child.kill(signal);

@@ -7,20 +7,20 @@ import { orMissing } from "@aether/store/internal/log/folder";
 import type { Log } from "../../base/process/log.ts";
 import type { ReleaseFolder, Selection, Trial } from "./folder.ts";
 import { commandLineOf } from "./program.ts";
-import type { TrialJudge, Verdict } from "./trial-judge.ts";
+import type { TrialMonitor, Verdict } from "./trial-monitor.ts";
 import { startOnTrial, type TrialProcess } from "./trial-process.ts";
 
 export interface TrialParts {
   readonly dataDir: string;
   readonly folder: ReleaseFolder;
   readonly args: readonly string[];
-  readonly judge: TrialJudge;
+  readonly judge: TrialMonitor;
   readonly log: Log;
   /** The member is asked to stop. */
   readonly stopped: AbortSignal;
 }
 
-const lookMs = 100;
+const pollMs = 100;
 
 /** Resolves when the child has ended. */
 export async function runTrial(p: TrialParts, selection: Selection, trial: Trial): Promise<void> {
@@ -41,7 +41,7 @@ export async function runTrial(p: TrialParts, selection: Selection, trial: Trial
     await folder.select({ current: trial.id, previous: trial.back ? null : selection.current, trial: null, failed: null });
     log.info("trial-passed", { release: trial.id });
     // It serves meanwhile, however long another member is away.
-    while (child.ending() === null && !p.stopped.aborted && !(await p.judge.canBeSpared())) await sleep(5 * lookMs);
+    while (child.ending() === null && !p.stopped.aborted && !(await p.judge.canBeSpared())) await sleep(5 * pollMs);
   } finally {
     await child.stop("SIGTERM");
   }
@@ -50,7 +50,7 @@ export async function runTrial(p: TrialParts, selection: Selection, trial: Trial
 async function awaitVerdict({ judge, stopped }: TrialParts, child: TrialProcess, withinMs: number): Promise<Verdict> {
   const until = performance.now() + withinMs;
   for (;;) {
-    await sleep(lookMs);
+    await sleep(pollMs);
     const verdict = await judge.look();
     if (verdict.v === "differs") return verdict;
     const ending = stopped.aborted ? "the member was stopped during its trial" : child.ending();

@@ -11,12 +11,12 @@ import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
 import { clusterId, memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { routingOf } from "../../agent/delivery/ingress/testing/instance.ts";
 import { deriveCa, deriveCaKey } from "../../base/pki/cluster-ca.ts";
-import { seal, sealingKeyOf } from "../../workloads/secrets/seal.ts";
+import { seal, deriveSealingKey } from "../../workloads/secrets/seal.ts";
 import { certificateIssuer } from "./controller.ts";
 
 const [host, hourMs, dayMs] = ["shop.test", 3_600_000, 86_400_000];
 const ca = await deriveCa("s".repeat(32), "acme");
-const key = sealingKeyOf(deriveCaKey("s".repeat(32), "acme"));
+const key = deriveSealingKey(deriveCaKey("s".repeat(32), "acme"));
 /** The example of RFC 9773, 4.1. */
 const certificateId = "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE";
 const request =

@@ -8,7 +8,7 @@ import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-benc
 import { routingOf } from "../../agent/delivery/ingress/testing/instance.ts";
 import { deriveCa, deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import type { Reconciler } from "../../cluster/runner/controller.ts";
-import { sealingKeyOf, unseal } from "../../workloads/secrets/seal.ts";
+import { deriveSealingKey, unseal } from "../../workloads/secrets/seal.ts";
 import { certificateIssuer } from "./controller.ts";
 
 const [host, path, dayMs] = ["shop.test", "entrances/issued/shop.test", 86_400_000];
@@ -20,7 +20,7 @@ it("the cluster renews a certificate in the last third of its life, and at once 
   bench.try(SetRouting.of("shop", { routing: routingOf([], { routes: [{ host, path: "/", tls: "cluster" }] }) }));
   bench.try(SyncCertificate.of(host, {}), leader);
   let secret = "a".repeat(32);
-  const key = () => sealingKeyOf(deriveCaKey(secret, "test"));
+  const key = () => deriveSealingKey(deriveCaKey(secret, "test"));
   const row = () => bench.world.get(certificates, host)?.row ?? expect.unreachable();
   const wakeIn = vi.fn<(ms: number) => void>();
 

@@ -36,7 +36,7 @@ export interface CertificatePorts {
 
 const atOnce = 4;
 const clusterDays = 90;
-const [orderMs, publishMs, lookMs] = [180_000, 20_000, 3_600_000];
+const [orderMs, publishMs, pollMs] = [180_000, 20_000, 3_600_000];
 /** After any attempt, so that an issuer of very short certificates is not asked without pause. */
 const restMs = 1_000;
 /** Between two questions for the time of a renewal: what Let's Encrypt's Retry-After says. */
@@ -81,7 +81,7 @@ class Issuer implements Reconciler {
       const advice = this.#adviceFor(host, row);
       const renewAt = renewalAt(row, issuers[source], advice.renewAt);
       const waitMs = Math.min(renewAt, row.issued?.issuer === issuers.acme ? advice.askAt : Infinity) - now;
-      if (waitMs > 0) wakeIn(Math.min(waitMs, lookMs));
+      if (waitMs > 0) wakeIn(Math.min(waitMs, pollMs));
       if (waitMs > 0 || this.#running.size >= atOnce) continue;
       const work = renewAt <= now ? this.#attempt(host, { ...row, source }, issuers[source]) : this.#askAdvice(host, row, now);
       const attempt = work.finally(() => {
@@ -115,8 +115,8 @@ class Issuer implements Reconciler {
   }
 
   async #certificateId(secret: string): Promise<string | undefined> {
-    const [{ certificateIdOf }, pem] = await Promise.all([import("./renewal-advice.ts"), this.#read(secret)]);
-    return pem === undefined ? undefined : certificateIdOf(pem).catch(() => undefined);
+    const [{ computeCertificateId }, pem] = await Promise.all([import("./renewal-advice.ts"), this.#read(secret)]);
+    return pem === undefined ? undefined : computeCertificateId(pem).catch(() => undefined);
   }
 
   async #attempt(

@@ -6,7 +6,7 @@ import type { AcmeServer } from "@aether/core/internal/delivery/certificate/even
 const limits = { withinMs: 20_000, bytesMax: 256 * 1024 };
 
 /** Of the first certificate in the PEM (section 4.1). Undefined if it does not name its authority's key. */
-export async function certificateIdOf(pem: string): Promise<string | undefined> {
+export async function computeCertificateId(pem: string): Promise<string | undefined> {
   await import("reflect-metadata");
   const x509 = await import("@peculiar/x509");
   const { raw, serialNumber } = new X509Certificate(pem);

@@ -1,8 +1,8 @@
 /** The live figures of a deployment, which are in no row. */
 import { deploymentRoutes } from "@aether/core/internal/delivery/application/routes";
 import { noDeployment, visibleDeployment } from "@aether/core/internal/delivery/application/steering-rules";
-import { limitsOf } from "@aether/core/internal/delivery/application/verdict-rules";
-import { judge } from "@aether/core/internal/delivery/deployment/judge";
+import { evaluationLimits } from "@aether/core/internal/delivery/application/verdict-rules";
+import { evaluateCandidate } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";
 import { readPoint } from "../../cluster/gateway/operations.ts";
 import type { AgentParts } from "../../cluster/server/agent-handlers.ts";
@@ -21,7 +21,9 @@ export const deploymentHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     const [readings = []] = await readStages(world, (question) => d.agents.ask(question), [deployment]);
     const { stable, candidate } = meter.advance(readings);
     return {
-      judgement: isEvidence(world, deployment, readings) ? judge(stable, candidate, limitsOf(deployment.row, Date.now())) : null,
+      judgement: isEvidence(world, deployment, readings)
+        ? evaluateCandidate(stable, candidate, evaluationLimits(deployment.row, Date.now()))
+        : null,
     };
   }),
 ];

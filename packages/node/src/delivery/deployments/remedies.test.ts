@@ -1,6 +1,6 @@
 /** What a person is told when a blueprint or an order cannot have its effect. */
 import { expect, it } from "vitest";
-import { levelOfSpec } from "@aether/core/internal/workloads/spec/level";
+import { specFeatureLevel } from "@aether/core/internal/workloads/spec/feature-level";
 import { serviceText, servingSite } from "./testing/site.ts";
 
 const routed = (keys: string): string => serviceText(1).replace('.com" }', `.com", ${keys} }`);
@@ -69,5 +69,5 @@ it("a failing health check is not called a crash", async () => {
 
 it("a release's workload needs level 4 in a restore", async () => {
   const { service: _service, ...plain } = (await servingSite()).show("web-r1").spec;
-  expect([levelOfSpec({ ...plain, service: "web" }), levelOfSpec(plain)]).toEqual([4, 3]);
+  expect([specFeatureLevel({ ...plain, service: "web" }), specFeatureLevel(plain)]).toEqual([4, 3]);
 });

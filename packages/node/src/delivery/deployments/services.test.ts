@@ -1,7 +1,7 @@
 /** What operators do to services between and during deployments. */
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
-import { aliasOf } from "@aether/core/internal/delivery/application/alias";
+import { findAlias } from "@aether/core/internal/delivery/application/alias";
 import { planService } from "@aether/core/internal/delivery/application/plan";
 import { restoreDeployments, serviceBackup } from "@aether/core/internal/delivery/application/restore";
 import { services } from "@aether/core/internal/delivery/application/state";
@@ -134,7 +134,7 @@ describe("a service's workloads", () => {
 
   it("have its name in DNS, one at a time: the candidate from 100 % on, until a rollback", async () => {
     const site = await servingSite();
-    const named = () => ["web-r1", "web-r2"].filter((workload) => aliasOf(site.world, workload) === "web").join();
+    const named = () => ["web-r1", "web-r2"].filter((workload) => findAlias(site.world, workload) === "web").join();
     await site.deploy(serviceText(2), "canary");
     const seen = [named()];
     await site.order("PromoteDeployment", "web.2", { full: true });

@@ -6,7 +6,7 @@ import * as blueprint from "@aether/core/internal/delivery/blueprint/schema";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import type { Policy } from "@aether/core/internal/workloads/tenant/events";
-import { grantsRefusal, routeGrantRefusal, ungrantedOf } from "@aether/core/internal/workloads/tenant/grants";
+import { grantsRefusal, routeGrantRefusal, findUngrantedClaims } from "@aether/core/internal/workloads/tenant/grants";
 import { sectionsByName, topKeys } from "@aether/core/internal/workloads/file/schema";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { Site } from "./testing/site.ts";
@@ -156,7 +156,7 @@ it("a tenant deploys again what it has without a grant, until it gives that up",
     service(`${fixed(9_001)}\nstay = true\nenvironment = { R = "${release}" }`, "edge");
   await site.deploy(has(1), undefined, { tenant: "shop" });
   site.must("DeclareWorkload", "later", { spec: specOf({}, { ports: [{ name: "a", protocol: "tcp", host: 9_000 }] }) });
-  expect(ungrantedOf(site.world, "shop")).toEqual([
+  expect(findUngrantedClaims(site.world, "shop")).toEqual([
     "stay",
     "the fixed port 9001/tcp",
     "the host old.test",

@@ -8,7 +8,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { UpdateAddress } from "@aether/core/internal/delivery/discovery/commands";
-import { addressLevel } from "@aether/core/internal/delivery/discovery/events";
+import { addressFeatureLevel } from "@aether/core/internal/delivery/discovery/events";
 import { addresses } from "@aether/core/internal/delivery/discovery/state";
 import { wantedAddress } from "@aether/core/internal/delivery/discovery/wanted-address";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
@@ -25,7 +25,7 @@ export const addressController: NodeController = {
     let unsettled: readonly string[] = [];
     return {
       reconcile(wakeup) {
-        if ((theCluster(world)?.row.featureLevel ?? 0) < addressLevel) return [];
+        if ((theCluster(world)?.row.featureLevel ?? 0) < addressFeatureLevel) return [];
         unsettled = [...new Set([...unsettled, ...concerned(world, wakeup)])].filter((name) => {
           const [stored, wanted] = [world.get(addresses, name)?.row, wantedAddress(world, name)];
           return stored !== wanted && !isSameJson(stored, wanted);

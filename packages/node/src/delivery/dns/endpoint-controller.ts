@@ -1,5 +1,5 @@
 /** The leader's controller of endpoints: it lists the instances that serve, and unlists the others. */
-import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
@@ -10,7 +10,7 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { batchMax, UpdateEndpoints } from "@aether/core/internal/delivery/discovery/commands";
 import { roomIn } from "@aether/core/internal/delivery/discovery/decide";
-import { namesLevel } from "@aether/core/internal/delivery/discovery/events";
+import { namesFeatureLevel } from "@aether/core/internal/delivery/discovery/events";
 import { endpoints, reportedEndpoint } from "@aether/core/internal/delivery/discovery/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Clock } from "@aether/raft/internal/types";
@@ -61,7 +61,7 @@ class Term {
 
   pass(wakeup: Wakeup): readonly Command[] {
     const [{ world, wakeIn }, now] = [this.#context, this.#p.timers.now()];
-    if ((theCluster(world)?.row.featureLevel ?? 0) < namesLevel) return [];
+    if ((theCluster(world)?.row.featureLevel ?? 0) < namesFeatureLevel) return [];
     if (wakeup.sweep || !this.#hasSwept) this.#sweep();
     else this.#follow(wakeup);
     if (!this.#reachability.isIdle) {
@@ -103,7 +103,7 @@ class Term {
 
   #readAgent(name: string): void {
     const row = this.#context.world.get(agents, name)?.row;
-    if (row?.contact === "reachable" && standingOf(row) === "active") this.#reachability.pools.set(name, row.profile.pool);
+    if (row?.contact === "reachable" && agentLifecycle(row) === "active") this.#reachability.pools.set(name, row.profile.pool);
     else this.#reachability.pools.delete(name);
   }
 

@@ -118,7 +118,7 @@ export class Reachability {
     const spared = this.#spared(suspects);
     const again = this.#askAgain(asked.flatMap(([name]) => (heard.has(name) ? [] : name)));
     await Promise.all(
-      batchesOf(suspects).map((batch, at) =>
+      planBatches(suspects).map((batch, at) =>
         this.#probe(batch, this.#choose(witnesses, batch, round + at), { round, spared, again }),
       ),
     );
@@ -185,7 +185,7 @@ export class Reachability {
 }
 
 /** Of one pool each. What does not fit comes first in the next round. */
-function batchesOf(suspects: readonly Suspect[]): readonly (readonly Suspect[])[] {
+function planBatches(suspects: readonly Suspect[]): readonly (readonly Suspect[])[] {
   const lastRound = ({ id, node }: Suspect): number => node.probed.get(id)?.round ?? 0;
   const [batches, filling] = [new Array<Suspect[]>(), new Map<string, Suspect[]>()];
   for (const suspect of suspects.toSorted((a, b) => lastRound(a) - lastRound(b))) {

@@ -6,7 +6,7 @@ import {
   classes,
   flags,
   framed,
-  messagesOf,
+  readMessages,
   nameBytes,
   parseMessage,
   rcodes,
@@ -52,7 +52,7 @@ export async function exchange(
   socket.write(framed(signed.bytes));
   let [mac, unsigned, size] = [signed.mac, new Array<Buffer>(), 0];
   try {
-    for await (const bytes of messagesOf(socket)) {
+    for await (const bytes of readMessages(socket)) {
       const message = parseMessage(bytes);
       if (message?.id !== request.readUInt16BE(0)) throw new Error("its answer is no DNS answer");
       if ((size += bytes.length) > answerBytesMax) throw new Error("its answer has more than 64 MiB");

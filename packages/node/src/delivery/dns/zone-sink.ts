@@ -45,7 +45,7 @@ export class ZoneSink implements Sink {
   }
 
   async sync(endpoints: readonly Endpoint[]): Promise<string> {
-    const [held, wanted] = [(this.#held ??= await this.#transfer()), recordsOf(endpoints, this.#target.domain)];
+    const [held, wanted] = [(this.#held ??= await this.#transfer()), buildRecords(endpoints, this.#target.domain)];
     const taken = [...wanted.keys()].filter((name) => this.#foreign.has(name));
     for (const name of taken) wanted.delete(name);
     let [batch, size] = [new Array<Change>(), 0];
@@ -136,7 +136,7 @@ export class ZoneSink implements Sink {
   }
 }
 
-function recordsOf(endpoints: readonly Endpoint[], domain: string): Names {
+function buildRecords(endpoints: readonly Endpoint[], domain: string): Names {
   const names: Names = new Map();
   for (const [service, instances] of Map.groupBy(endpoints, (endpoint) => endpoint.service))
     for (const [at, endpoint] of instances.entries()) {

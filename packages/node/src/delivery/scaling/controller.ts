@@ -7,12 +7,12 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { Autoscaler } from "@aether/core/internal/delivery/scaling/autoscaler";
 import { minuteOf } from "@aether/core/internal/delivery/scaling/history";
 import { costMax } from "@aether/core/internal/delivery/scaling/onnx/model";
-import { liveOf, type Observed } from "@aether/core/internal/delivery/scaling/report";
+import { buildLiveReport, type Observed } from "@aether/core/internal/delivery/scaling/report";
 import type { ScalingLive } from "@aether/core/internal/delivery/scaling/routes";
 import { causeOf } from "@aether/core/internal/delivery/scaling/scaler";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import { historyKey, type HistoryStore } from "./history-store.ts";
-import { LoadMeter, readLoad, subjectOf, type Ask, type Readings, type Subject } from "./load-meter.ts";
+import { LoadMeter, readLoad, buildSubject, type Ask, type Readings, type Subject } from "./load-meter.ts";
 import { Models, type ReadModel } from "./models.ts";
 
 interface Watch {
@@ -45,7 +45,7 @@ export function scalingController(ports: ScalingPorts): ScalingController {
     gapMs: 1_000,
     live(service) {
       const watch = current?.get(historyKey(service));
-      return watch?.last === undefined ? null : liveOf(watch.autoscaler, watch.last);
+      return watch?.last === undefined ? null : buildLiveReport(watch.autoscaler, watch.last);
     },
     start({ world, wake }) {
       const [watches, models] = [new Map<string, Watch>(), new Models(ports.readModel)];
@@ -57,7 +57,7 @@ export function scalingController(ports: ScalingPorts): ScalingController {
           models.keepOnly(all.flatMap(({ row }) => row.settings.scaling ?? []));
           if (all.length === 0) return [];
           wake();
-          const subjects = all.map((service) => subjectOf(world, service));
+          const subjects = all.map((service) => buildSubject(world, service));
           const readings = await readLoad(world, ports.ask, subjects);
           const commands = subjects.flatMap((subject, at) => {
             // The row may have changed while the agents were asked.

@@ -1,6 +1,6 @@
 /** Turns the counters of agents and entrances into one sample a second for each service that scales. */
 import * as Schema from "effect/Schema";
-import { sidesOf, type Side } from "@aether/core/internal/delivery/application/sides";
+import { computeSides, type Side } from "@aether/core/internal/delivery/application/sides";
 import type { Service } from "@aether/core/internal/delivery/application/state";
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -34,8 +34,8 @@ const [withinMs, servicesPerQuestion] = [800, 50];
 const spanMaxMs = 5_000;
 const isCpuAnswer = Schema.is(Schema.Struct({ atMs: Schema.Finite, cpuMs: Schema.Record(Schema.String, Schema.Finite) }));
 
-export function subjectOf(world: World, service: Service): Subject {
-  const { running, split, deployment } = sidesOf(world, service);
+export function buildSubject(world: World, service: Service): Subject {
+  const { running, split, deployment } = computeSides(world, service);
   const isRouted = running.some(({ release }) => release.routes.length > 0);
   const [first, second] = running;
   const isMatched = split !== null && (deployment?.row.rollout.matches.length ?? 0) > 0;

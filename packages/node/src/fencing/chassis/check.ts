@@ -76,7 +76,7 @@ export class ChassisCheck {
       }
       return { fault: null, slots };
     } catch (error) {
-      return { fault: faultOf(error), slots: [] };
+      return { fault: describeError(error), slots: [] };
     } finally {
       await enclosure?.close();
     }
@@ -93,7 +93,7 @@ export class ChassisCheck {
       const obstacles = [...new Set(left.flatMap((change) => change.obstacles))];
       return { slot, power, others: cut(rangesText(sorted(others))), fault: cut(obstacles.join("; ")) || null };
     } catch (error) {
-      return { slot, power, others: "", fault: faultOf(error) };
+      return { slot, power, others: "", fault: describeError(error) };
     }
   }
 
@@ -107,7 +107,7 @@ export class ChassisCheck {
         // One that is still wanted may be in a task of an earlier check.
         await this.#release(slot, trunk, there === undefined ? vlans : without(vlans, [...there, ...wantedIn(this.#row, slot)]));
       }
-      const changes = trunks.map((trunk) => changeOf(this.#row, slot, trunk));
+      const changes = trunks.map((trunk) => planChange(this.#row, slot, trunk));
       const change = changes.find(({ add, remove }) => add.length + remove.length > 0);
       if (change === undefined) return changes;
       if (written.has(change.trunk.id))
@@ -138,7 +138,7 @@ export class ChassisCheck {
 }
 
 /** An obstacle to one VLAN does not hold up the others. */
-function changeOf(row: ChassisRow, slot: number, trunk: Trunk): Change {
+function planChange(row: ChassisRow, slot: number, trunk: Trunk): Change {
   const [add, remove] = [without(wantedIn(row, slot), trunk.vlans), without(claimedOn(row, slot, trunk.id), wantedIn(row, slot))];
   const isFree = (vlan: number) => trunk.obstacle(vlan) === null;
   const obstacles = [...Map.groupBy(sorted([...add, ...remove]), (vlan) => trunk.obstacle(vlan))].flatMap(([why, vlans]) =>
@@ -149,7 +149,7 @@ function changeOf(row: ChassisRow, slot: number, trunk: Trunk): Change {
 
 const cut = (text: string): string => text.slice(0, wordsMax).toWellFormed();
 
-function faultOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (error instanceof Overtaken) throw error;
   return cut(errorText(error));
 }

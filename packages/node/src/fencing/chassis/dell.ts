@@ -43,16 +43,16 @@ export const dell: Vendor = {
       .filter((sled) => textAt(sled, "SlotConfiguration", "ChassisId") === requiredText(chassis, "Id"))
       .map((sled) => ({
         slot: Number(at(sled, "SlotConfiguration", "SlotNumber")),
-        ...powerOf(session, sled),
+        ...createPowerControl(session, sled),
         async trunks() {
           networks ??= await list(session, "/api/NetworkConfigurationService/Networks");
-          return trunksOf(session, keyOf(sled, "DeviceServiceTag"), ports, networks);
+          return readTrunks(session, keyOf(sled, "DeviceServiceTag"), ports, networks);
         },
       }));
   },
 };
 
-const powerOf = (session: Session, sled: unknown): Pick<Blade, "read" | "set"> => ({
+const createPowerControl = (session: Session, sled: unknown): Pick<Blade, "read" | "set"> => ({
   async read() {
     const device = await session.get(`/api/DeviceService/Devices(${keyOf(sled, "Id")})`);
     const isConnected = at(device, "ConnectionState") === true;
@@ -80,11 +80,16 @@ const powerOf = (session: Session, sled: unknown): Pick<Blade, "read" | "set"> =
 const vlansOf = (network: unknown) =>
   range(Math.max(1, Number(at(network, "VlanMinimum"))), Math.min(4_094, Number(at(network, "VlanMaximum"))));
 
-async function trunksOf(session: Session, tag: string, ports: readonly string[], networks: readonly unknown[]): Promise<Trunk[]> {
+async function readTrunks(
+  session: Session,
+  tag: string,
+  ports: readonly string[],
+  networks: readonly unknown[],
+): Promise<Trunk[]> {
   const link = `/api/NetworkService/ServerProfiles('${tag}')`;
   const read = async () => ({ profile: await session.get(link), nics: await list(session, `${link}/ServerInterfaceProfiles`) });
   const before = await read();
-  const idOf = (vlan: number) =>
+  const findNetworkId = (vlan: number) =>
     at(
       networks.find((one) => at(one, "VlanMinimum") === vlan && at(one, "VlanMaximum") === vlan),
       "Id",
@@ -97,12 +102,12 @@ async function trunksOf(session: Session, tag: string, ports: readonly string[],
       vlans: requiredList(nic, "Networks").flatMap(vlansOf),
       obstacle(vlan) {
         if (at(nic, "NativeVLAN") === vlan) return "it is the port's untagged network";
-        return idOf(vlan) === undefined ? "each needs a network of its own in OME-M, on an uplink" : null;
+        return findNetworkId(vlan) === undefined ? "each needs a network of its own in OME-M, on an uplink" : null;
       },
       async write(add, remove) {
         // There are no eTags here. Reading again makes the gap short.
         if (!isSameJson(before, await read())) return "stale";
-        const ids = [...idsOn(nic).filter((id) => !remove.map(idOf).includes(id)), ...add.map(idOf)];
+        const ids = [...idsOn(nic).filter((id) => !remove.map(findNetworkId).includes(id)), ...add.map(findNetworkId)];
         // The action takes all of the sled's ports, each with the fields that Dell's own module sends.
         const ServerInterfaceProfiles = before.nics.map((one) => {
           const { Id, NativeVLAN, NicBonded } = objectAt(one);

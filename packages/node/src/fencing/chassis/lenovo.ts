@@ -19,13 +19,13 @@ export const lenovo: Vendor = {
   async blades(session, { enclosure }) {
     const all = requiredList(await session.get("/chassis"), "chassisList");
     return listAt(named(session, "enclosure", enclosure, all, "name", "serialNumber"), "nodes").map((node) =>
-      bladeOf(session, node),
+      toBlade(session, node),
     );
   },
 };
 
 /** A wide node has the lowest of its bays. */
-function bladeOf(session: Session, listed: unknown): Blade {
+function toBlade(session: Session, listed: unknown): Blade {
   const link = `/nodes/${encodeURIComponent(requiredText(listed, "uuid"))}`;
   return {
     slot: Math.min(...listAt(listed, "slots").map(Number)),

@@ -2,7 +2,7 @@
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Clock } from "@aether/raft/internal/types";
 import { isRefused } from "../bmc/session.ts";
-import type { PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+import type { PowerReading, FenceDevice } from "../devices/fence-device.ts";
 
 export const pollMs = 1_000;
 /** How long a switch may be changing. */
@@ -10,7 +10,7 @@ const changingMs = 180_000;
 
 /** `obeyMs`: how long the switch may ignore the order. Throws when a limit is over, or on an abort. */
 export async function awaitPower(
-  power: PowerSwitch,
+  power: FenceDevice,
   wanted: "on" | "off",
   { timers, signal, obeyMs }: { readonly timers: Clock; readonly signal: AbortSignal; readonly obeyMs: number },
 ): Promise<PowerReading> {
@@ -27,7 +27,7 @@ export async function awaitPower(
 }
 
 /** For readings after an order: a BMC is often slow or in error while the power changes. A refused password is final, as devices lock accounts. */
-export const tryReading = (power: PowerSwitch, signal: AbortSignal) =>
+export const tryReading = (power: FenceDevice, signal: AbortSignal) =>
   power.read().catch((error: unknown) => {
     if (signal.aborted || isRefused(error, 401, 403)) throw error;
     return { power: "failed", evidence: errorText(error) } as const;

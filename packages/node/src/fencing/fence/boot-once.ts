@@ -1,9 +1,9 @@
 /** Boots a server once from another device: off, medium in, boot override, on. The order is that of Tinkerbell's and Ironic's. */
 import type { BootOrder } from "@aether/core/internal/fencing/power/events";
-import type { BootControl, PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+import type { BootControl, PowerReading, FenceDevice } from "../devices/fence-device.ts";
 
 /** Throws if the switch cannot do it, before anything is ordered. */
-export function bootControlOf({ boot }: PowerSwitch, { from }: BootOrder): BootControl {
+export function requireBootControl({ boot }: FenceDevice, { from }: BootOrder): BootControl {
   if (boot === undefined) throw new Error("it cannot choose the boot device; that takes Redfish or IPMI");
   if ((from === "image" || from === "eject") && boot.media === undefined)
     throw new Error("it has no virtual media; that takes Redfish");
@@ -11,11 +11,11 @@ export function bootControlOf({ boot }: PowerSwitch, { from }: BootOrder): BootC
 }
 
 export async function bootOnce(
-  power: PowerSwitch,
+  power: FenceDevice,
   order: BootOrder,
   awaitPower: (wanted: "on" | "off") => Promise<PowerReading>,
 ): Promise<PowerReading> {
-  const boot = bootControlOf(power, order);
+  const boot = requireBootControl(power, order);
   if (order.from === "eject") {
     await boot.media?.eject();
     return power.read();

@@ -3,12 +3,12 @@ import { beatMs, suspectedMs } from "@aether/core/internal/cluster/agent-protoco
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fencing/fence/commands";
 import { Guards } from "@aether/core/internal/fencing/fence/guards";
-import { review, startOf } from "@aether/core/internal/fencing/fence/review";
+import { review, nextStartTime } from "@aether/core/internal/fencing/fence/review";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { Step } from "@aether/core/internal/fencing/fence/steps";
 import { fenceStates } from "@aether/core/internal/fencing/fence/transitions";
-import { fencings, levelsOf } from "@aether/core/internal/fencing/levels/state";
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { fencings, effectiveFenceLevels } from "@aether/core/internal/fencing/levels/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
@@ -17,10 +17,10 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import { pools } from "@aether/core/internal/workloads/pool/state";
 import { powers } from "@aether/core/internal/fencing/power/state";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
-import { LevelRun, type FencePorts } from "./level-run.ts";
+import { FenceLevelRun, type FencePorts } from "./level-run.ts";
 
 /** Switches in use at a time. */
-const switchesMax = 64;
+const devicesMax = 64;
 /** In one pass. The guard of the pool reads every agent for each start. */
 const startsMax = 8;
 const newLeaderMs = suspectedMs + beatMs;
@@ -29,7 +29,7 @@ const pauseMsPerFence = 2;
 
 export const fenceController = (ports: FencePorts): NodeController => ({
   name: "fences",
-  watches: [fences, fencings, agents, members, instances, placements, pools, powers].map(({ name }) => name),
+  watches: [fences, fencings, agents, members, cloudInstances, placements, pools, powers].map(({ name }) => name),
   gapMs: 100,
   start: (context) => new Fencer(context, ports),
 });
@@ -99,8 +99,9 @@ class Fencer implements Reconciler {
     if (running?.step !== undefined && (row?.step !== running.step.step || row.trying === null)) running.abort.abort();
     if (running !== undefined || row === undefined) return;
     const isUrgent = row.cause === "operator" || row.state === "acting";
-    const waitMs = Math.max(startOf(world, node, row) - now, isUrgent ? 0 : this.#startsAt - this.#p.timers.now());
-    if (waitMs <= 0) return void this.#due.set(node, (levelsOf(world, node)[row.position]?.type ?? "lease") !== "lease");
+    const waitMs = Math.max(nextStartTime(world, node, row) - now, isUrgent ? 0 : this.#startsAt - this.#p.timers.now());
+    if (waitMs <= 0)
+      return void this.#due.set(node, (effectiveFenceLevels(world, node)[row.position]?.type ?? "lease") !== "lease");
     this.#due.delete(node);
     wakeIn(waitMs);
   }
@@ -108,7 +109,7 @@ class Fencer implements Reconciler {
   #startDue(): void {
     let [starts, switches] = [0, [...this.#running.values()].filter(({ usesSwitch }) => usesSwitch).length];
     for (const [node, usesSwitch] of this.#due) {
-      if (usesSwitch && switches++ >= switchesMax) continue;
+      if (usesSwitch && switches++ >= devicesMax) continue;
       if (starts++ === startsMax) return this.#context.wake();
       const started: Running = { abort: new AbortController(), usesSwitch };
       this.#due.delete(node);
@@ -122,7 +123,8 @@ class Fencer implements Reconciler {
     if (failpoints.at !== null) await failpoints.at("beforeFenceLevel");
     const answer = await submit(StartFenceLevel.of(node, {}));
     running.step = answer.ok ? ((answer.answer ?? undefined) as Step | undefined) : undefined;
-    if (running.step !== undefined) await new LevelRun({ ...this.#p, submit }, node, running.step, running.abort.signal).run();
+    if (running.step !== undefined)
+      await new FenceLevelRun({ ...this.#p, submit }, node, running.step, running.abort.signal).run();
     this.#running.delete(node);
     wake();
   }

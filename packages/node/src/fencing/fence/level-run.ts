@@ -14,12 +14,12 @@ import type { Clock } from "@aether/raft/internal/types";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import type { ControllerContext } from "../../cluster/runner/controller.ts";
 import { awaitPower, pollMs, sleep, tryReading } from "./await-power.ts";
-import type { OpenSwitch, PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+import type { OpenFenceDevice, PowerReading, FenceDevice } from "../devices/fence-device.ts";
 
 export interface FencePorts {
   readonly timers: Clock;
   readonly gateway: Pick<Gateway, "barrier">;
-  readonly openSwitch: OpenSwitch;
+  readonly openSwitch: OpenFenceDevice;
 }
 
 const barrierMs = 2_000;
@@ -35,7 +35,7 @@ export async function passesBarrier({ timers, gateway }: Pick<FencePorts, "timer
 /** The fence or the leadership has moved on. */
 class Overtaken extends Error {}
 
-export class LevelRun {
+export class FenceLevelRun {
   readonly #p: FencePorts & Pick<ControllerContext, "submit">;
   readonly #node: string;
   readonly #step: Step;
@@ -47,12 +47,12 @@ export class LevelRun {
 
   /** Never fails. */
   async run(): Promise<void> {
-    let power: PowerSwitch | undefined;
+    let power: FenceDevice | undefined;
     try {
       await failpoints.at?.("afterFenceLevel");
       if ("waitMs" in this.#step) return await this.#waitOutLease(this.#step.waitMs);
       power = await this.#p.openSwitch(this.#node, this.#step.power, this.#signal);
-      await this.#prove(power, await this.#switchOff(power));
+      await this.#prove(power, await this.#powerOff(power));
       await failpoints.at?.("afterFenceProof");
     } catch (error) {
       if (error instanceof Overtaken || this.#signal.aborted) return;
@@ -73,7 +73,7 @@ export class LevelRun {
     );
   }
 
-  async #switchOff(power: PowerSwitch): Promise<PowerReading> {
+  async #powerOff(power: FenceDevice): Promise<PowerReading> {
     const before = await power.read();
     if (before.power === "off") return before;
     const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
@@ -84,7 +84,7 @@ export class LevelRun {
     return awaitPower(power, "off", { timers: this.#p.timers, signal: this.#signal, obeyMs });
   }
 
-  async #prove(power: PowerSwitch, first: PowerReading): Promise<void> {
+  async #prove(power: FenceDevice, first: PowerReading): Promise<void> {
     const record = ({ evidence }: PowerReading) =>
       this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence }));
     await record(first);

@@ -5,8 +5,8 @@ import { Market } from "../../workloads/scheduler/testing/market.ts";
 import { makeLog } from "../../base/process/log.ts";
 import { Runner } from "../../cluster/runner/runner.ts";
 import { powerController, type PowerPorts } from "./power-controller.ts";
-import type { OpenSwitch } from "../devices/power-switch.ts";
-import { readLevels } from "./read-levels.ts";
+import type { OpenFenceDevice } from "../devices/fence-device.ts";
+import { probeFenceLevels } from "./probe-levels.ts";
 
 const login = { user: "aether", password: "${secrets:bmc/password}" };
 const levels = [
@@ -27,7 +27,7 @@ class Rack extends Market {
     this.must("SetFenceLevels", "box", { levels });
   }
 
-  readonly openSwitch: OpenSwitch = (_node, { type }, signal) => {
+  readonly openSwitch: OpenFenceDevice = (_node, { type }, signal) => {
     const fault = type === "redfish" ? this.redfish : "works";
     if (fault === "is down") return Promise.reject(new Error("no route"));
     if (fault === "hangs") return new Promise((_, reject) => signal.addEventListener("abort", reject));
@@ -153,7 +153,7 @@ describe("a request to switch a node", () => {
 it("reads every level, although one hangs", async () => {
   const rack = new Rack();
   rack.redfish = "hangs";
-  const read = readLevels({ timers: rack.clock, openSwitch: rack.openSwitch }, rack.world, "box");
+  const read = probeFenceLevels({ timers: rack.clock, openSwitch: rack.openSwitch }, rack.world, "box");
   await rack.pass(15_000);
   expect(await read).toMatchObject({
     power: "on",

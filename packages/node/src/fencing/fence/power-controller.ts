@@ -1,16 +1,16 @@
 /** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import { members } from "@aether/core/internal/cluster/member/state";
 import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/internal/fencing/power/commands";
 import { settlesAt } from "@aether/core/internal/fencing/power/settling";
-import { powers, switchesOf, type PowerRow } from "@aether/core/internal/fencing/power/state";
+import { powers, powerFenceLevels, type PowerRow } from "@aether/core/internal/fencing/power/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
 import { awaitPower, pollMs, sleep } from "./await-power.ts";
-import { bootControlOf, bootOnce } from "./boot-once.ts";
+import { requireBootControl, bootOnce } from "./boot-once.ts";
 import { passesBarrier, type FencePorts } from "./level-run.ts";
-import type { PowerReading, PowerSwitch } from "../devices/power-switch.ts";
+import type { PowerReading, FenceDevice } from "../devices/fence-device.ts";
 
 export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "openSwitch"> {
   /** This member. */
@@ -20,7 +20,7 @@ export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "ope
 
 /** How long a switch may ignore the order. */
 const obeyMs = 30_000;
-const [switchesMax, handOversMax] = [16, 5];
+const [devicesMax, handOversMax] = [16, 5];
 
 export const powerController = (ports: PowerPorts): NodeController => ({
   name: "power",
@@ -31,7 +31,7 @@ export const powerController = (ports: PowerPorts): NodeController => ({
     return {
       reconcile: ({ due }, now) => {
         for (const { id, row } of context.world.by(powers, "is", "pending")) {
-          if (running.has(id) || running.size >= switchesMax) continue;
+          if (running.has(id) || running.size >= devicesMax) continue;
           const run = new PowerRun({ ...ports, ...context }, id, row);
           running.set(id, run);
           void run.done.finally(() => {
@@ -82,11 +82,11 @@ class PowerRun {
 
   async #tryLevels(): Promise<void> {
     const failures: string[] = [];
-    for (const level of switchesOf(this.#p.world, this.#node)) {
-      let power: PowerSwitch | undefined;
+    for (const level of powerFenceLevels(this.#p.world, this.#node)) {
+      let power: FenceDevice | undefined;
       try {
         power = await this.#p.openSwitch(this.#node, level, this.#abort.signal);
-        return await this.#switch(power, level.type);
+        return await this.#applyPowerOrder(power, level.type);
       } catch (error) {
         if (this.#abort.signal.aborted) return;
         failures.push(`${level.type}: ${errorText(error)}`);
@@ -99,11 +99,11 @@ class PowerRun {
     await this.#fail(failures.join("; ") || "it has no power switch any more");
   }
 
-  async #switch(power: PowerSwitch, level: PowerLevel["type"]): Promise<void> {
+  async #applyPowerOrder(power: FenceDevice, level: PowerFenceLevel["type"]): Promise<void> {
     const [{ action, requested, boot }, { submit, timers }] = [this.#row, this.#p];
     const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
     let reading = await power.read();
-    if (boot !== undefined) bootControlOf(power, boot);
+    if (boot !== undefined) requireBootControl(power, boot);
     else if (action === "reset" && reading.power === "off")
       return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
     if (reading.power !== action || boot !== undefined) {

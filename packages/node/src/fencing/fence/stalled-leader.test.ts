@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { LevelRun } from "./level-run.ts";
+import { FenceLevelRun } from "./level-run.ts";
 
 it.each([
   { barrierMs: 10, expected: ["off"] },
@@ -7,7 +7,7 @@ it.each([
 ])("a leader whose read barrier takes $barrierMs ms sends $expected", async ({ barrierMs, expected }) => {
   let now = 0;
   const orders: string[] = [];
-  const ports: ConstructorParameters<typeof LevelRun>[0] = {
+  const ports: ConstructorParameters<typeof FenceLevelRun>[0] = {
     timers: { now: () => now, after: () => () => undefined, immediate: (f) => f() },
     gateway: { barrier: async () => (now += barrierMs) },
     submit: async () => ({ ok: true, answer: true }) as never,
@@ -20,6 +20,6 @@ it.each([
       close: async () => undefined,
     }),
   };
-  await new LevelRun(ports, "a1", { step: 1, power: { type: "provider" } }, new AbortController().signal).run();
+  await new FenceLevelRun(ports, "a1", { step: 1, power: { type: "provider" } }, new AbortController().signal).run();
   expect(orders).toEqual(expected);
 });

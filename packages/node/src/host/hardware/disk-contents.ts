@@ -41,7 +41,7 @@ const headBytes = 68 * 1024;
 const edgeBytes = 2 ** 20;
 const partitionsMax = 128;
 
-export const readerOf =
+export const createReader =
   (file: FileHandle): ReadAt =>
   async (offset, bytes) => {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(bytes), 0, bytes, offset);
@@ -51,9 +51,9 @@ export const readerOf =
 export async function readContents(path: string, diskBytes: number, sectorBytes: number): Promise<DiskContents> {
   const file = await open(path, "r");
   try {
-    const read = readerOf(file);
+    const read = createReader(file);
     const head = await read(0, headBytes);
-    const signature = signatureOf(head);
+    const signature = detectSignature(head);
     // A hybrid ISO counts in sectors of 512 bytes, also on a CD.
     const mbr =
       signature === null ? mbrPartitions(head, sectorBytes) : signature.type === "iso9660" ? mbrPartitions(head, 512) : [];
@@ -65,7 +65,7 @@ export async function readContents(path: string, diskBytes: number, sectorBytes:
     for (const partition of found.slice(0, partitionsMax))
       partitions.push({
         ...partition,
-        signature: signatureOf(await read(partition.start, Math.min(headBytes, partition.bytes))),
+        signature: detectSignature(await read(partition.start, Math.min(headBytes, partition.bytes))),
       });
     const table = gpt === null ? (found.length > 0 ? "mbr" : null) : "gpt";
     const isZero = async (start: number): Promise<boolean> => {
@@ -79,7 +79,7 @@ export async function readContents(path: string, diskBytes: number, sectorBytes:
   }
 }
 
-function signatureOf(head: Buffer): Signature | null {
+function detectSignature(head: Buffer): Signature | null {
   const found = signatures.find(([, at, magic]) => head.toString("latin1", at, at + magic.length) === magic);
   if (found === undefined) return null;
   const [type, , , at = 0, length = 0] = found;

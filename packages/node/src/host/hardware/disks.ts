@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { factText, inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
 import type { Disk, DiskContent } from "@aether/core/internal/metal/hardware/inventory";
 import { readContents, type DiskContents } from "./disk-contents.ts";
-import { bytesAt, factAt, namesIn, pciAddressIn, targetOf } from "./sysfs.ts";
+import { bytesAt, factAt, namesIn, pciAddressIn, resolveLink } from "./sysfs.ts";
 
 export interface FoundDisk {
   readonly facts: Disk;
@@ -23,7 +23,7 @@ const readMs = 20_000;
 /** Without partitions, virtual devices, empty drives, and the boot areas of eMMC. */
 export function findDisks(root: string): Promise<readonly FoundDisk[]> {
   const isDisk = (name: string): boolean =>
-    targetOf(root, "sys/block", name, "device") !== "" &&
+    resolveLink(root, "sys/block", name, "device") !== "" &&
     Number(factAt(root, "sys/block", name, "size")) > 0 &&
     factAt(root, "sys/block", name, "hidden") !== "1" &&
     !/^(?:fd\d|mmcblk\d+(?:boot|rpmb))/.test(name);
@@ -33,12 +33,12 @@ export function findDisks(root: string): Promise<readonly FoundDisk[]> {
 
 async function diskNamed(root: string, name: string): Promise<FoundDisk> {
   const folder = join(root, "sys/block", name);
-  const [path, device] = [join(root, "dev", name), targetOf(folder, "device")];
+  const [path, device] = [join(root, "dev", name), resolveLink(folder, "device")];
   const bytes = Number(factAt(folder, "size")) * 512;
   const sectorBytes = Number(factAt(folder, "queue/logical_block_size")) || 512;
   const timeout = new Promise<null>((resolve) => setTimeout(resolve, readMs, null).unref());
   const contents = await Promise.race([readContents(path, bytes, sectorBytes).catch(() => null), timeout]);
-  const content = contentOf(contents);
+  const content = classifyContent(contents);
   const hctl = /\/(\d+:\d+:\d+:\d+)$/.exec(device)?.[1] ?? "";
   const transport = transports.find(([pattern]) => pattern.test(device))?.[1] ?? "";
   const facts: Disk = {
@@ -104,7 +104,7 @@ function byPath(folder: string, device: string, transport: string, hctl: string)
 }
 
 /** Bytes without a known signature count as data: they may be encrypted. */
-function contentOf(contents: DiskContents | null): DiskContent {
+function classifyContent(contents: DiskContents | null): DiskContent {
   if (contents === null) return { state: "unknown", table: null, signatures: [] };
   const { table, signature, partitions, isBlank } = contents;
   const signatures = [...(signature === null ? [] : [{ number: 0, name: "", signature }]), ...partitions].map((each) => ({

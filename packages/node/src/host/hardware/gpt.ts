@@ -37,7 +37,7 @@ export async function readGpt(read: ReadAt, sectorBytes: number, headerSector = 
   const entries = await read(first * sectorBytes, count * entryBytes);
   if (entries.length < count * entryBytes || crc32(entries) !== header.readUInt32LE(88)) return null;
   const partitions = Array.from({ length: count }, (_, at) =>
-    partitionOf(entries.subarray(at * entryBytes), at + 1, sectorBytes),
+    parsePartition(entries.subarray(at * entryBytes), at + 1, sectorBytes),
   );
   return {
     uuid: guidText(header.subarray(56, 72)),
@@ -47,7 +47,7 @@ export async function readGpt(read: ReadAt, sectorBytes: number, headerSector = 
   };
 }
 
-function partitionOf(entry: Buffer, number: number, sectorBytes: number): Partition {
+function parsePartition(entry: Buffer, number: number, sectorBytes: number): Partition {
   const [first, last] = [Number(entry.readBigUInt64LE(32)), Number(entry.readBigUInt64LE(40))];
   return {
     number,

@@ -4,7 +4,7 @@ import { MachineInventory } from "@aether/core/internal/metal/hardware/inventory
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Interfaces } from "./cards.ts";
+import type { Interfaces } from "./nics.ts";
 import { readGpt } from "./gpt.ts";
 import { inspectHardware } from "./inspect.ts";
 import { casesOf, FakeRoot, has } from "./testing/fake-root.ts";

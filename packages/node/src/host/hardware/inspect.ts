@@ -1,11 +1,11 @@
 /** A machine's inventory, from sysfs and procfs. It only reads. Serial numbers and what the disks hold are readable for root alone. */
 import { machine, networkInterfaces } from "node:os";
-import { identityOf } from "@aether/core/internal/metal/hardware/identity";
+import { normaliseIdentity } from "@aether/core/internal/metal/hardware/identity";
 import { factText, inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
 import type { MachineInventory } from "@aether/core/internal/metal/hardware/inventory";
-import { findCards, type Interfaces } from "./cards.ts";
+import { findNics, type Interfaces } from "./nics.ts";
 import { findDisks } from "./disks.ts";
-import { bytesAt, factAt, targetOf } from "./sysfs.ts";
+import { bytesAt, factAt, resolveLink } from "./sysfs.ts";
 
 /** `root` holds `sys`, `proc` and `dev`. The cards have no LLDP neighbours: only the installer listens for them. */
 export async function inspectHardware(root = "/", interfaces: Interfaces = networkInterfaces()): Promise<MachineInventory> {
@@ -26,22 +26,22 @@ export async function inspectHardware(root = "/", interfaces: Interfaces = netwo
     cpu: processors(bytesAt(root, "proc/cpuinfo").toString()),
     memoryBytes: installedMemory(bytesAt(root, "sys/firmware/dmi/tables/DMI")) || usableMemory(root),
     firmware: {
-      mode: targetOf(root, "sys/firmware/efi") === "" ? "bios" : "uefi",
+      mode: resolveLink(root, "sys/firmware/efi") === "" ? "bios" : "uefi",
       secureBoot: bytesAt(root, "sys/firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c")[4] === 1,
       vendor: dmi("bios_vendor"),
       version: dmi("bios_version"),
       date: dmi("bios_date"),
     },
     disks: (await findDisks(root)).map(({ facts }) => facts),
-    nics: findCards(root, interfaces),
+    nics: findNics(root, interfaces),
   };
 }
 
 export const machineIdentity = (root: string): MachineInventory["identity"] =>
-  identityOf({
+  normaliseIdentity({
     uuid: factAt(root, "sys/class/dmi/id/product_uuid"),
     serial: factAt(root, "sys/class/dmi/id/product_serial"),
-    macs: findCards(root).map(({ mac }) => mac),
+    macs: findNics(root).map(({ mac }) => mac),
   });
 
 function processors(cpuinfo: string): MachineInventory["cpu"] {

@@ -13,7 +13,7 @@ function orElse<T>(fallback: T, read: () => T): T {
 
 export const bytesAt = (...path: readonly string[]): Buffer => orElse(Buffer.alloc(0), () => readFileSync(join(...path)));
 export const factAt = (...path: readonly string[]): string => factText(bytesAt(...path).toString());
-export const targetOf = (...path: readonly string[]): string => orElse("", () => realpathSync(join(...path)));
+export const resolveLink = (...path: readonly string[]): string => orElse("", () => realpathSync(join(...path)));
 export const namesIn = (...path: readonly string[]): readonly string[] => orElse([], () => readdirSync(join(...path)).toSorted());
 
 /** Of the PCI device that is nearest to the end of a device's path. */

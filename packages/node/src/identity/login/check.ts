@@ -5,7 +5,7 @@ import type { Finding } from "@aether/core/internal/identity/login/routes";
 import { beginDeviceFlow } from "./flows.ts";
 import { algorithms } from "./id-token.ts";
 import {
-  clientOf,
+  loadClient,
   discover,
   errorOf,
   LoginRefused,
@@ -23,18 +23,18 @@ const failed = (message: string, hint: string): Outcome => ({ result: "failed", 
 const warning = (message: string, hint: string): Outcome => ({ result: "warning", message, hint });
 
 export async function checkProvider(settings: OidcProvider, lookUp?: LookUpSecret): Promise<readonly Finding[]> {
-  const provider = await clientOf(settings, lookUp).catch(failureOf);
+  const provider = await loadClient(settings, lookUp).catch(toFailedOutcome);
   if ("result" in provider) return [{ check: "client", ...provider }];
-  const discovery = await discover(provider).catch(failureOf);
+  const discovery = await discover(provider).catch(toFailedOutcome);
   if ("result" in discovery) return [{ check: "discovery", ...discovery }];
   const findings = Object.entries(checks).map(async ([check, run]) => ({
     check,
-    ...(await run(provider, discovery).catch(failureOf)),
+    ...(await run(provider, discovery).catch(toFailedOutcome)),
   }));
   return [{ check: "discovery", ...ok(provider.issuer) }, ...(await Promise.all(findings))];
 }
 
-function failureOf(error: unknown): Outcome {
+function toFailedOutcome(error: unknown): Outcome {
   if (!(error instanceof LoginRefused)) throw error;
   return failed(error.message, error.rejection.hint.includes("oidc check") ? "check the issuer" : error.rejection.hint);
 }
@@ -92,6 +92,6 @@ const checks: Readonly<Record<string, (provider: Client, discovery: Discovery) =
   device: (provider, discovery) =>
     beginDeviceFlow(provider, discovery).then(
       () => ok("works without a browser"),
-      (error: unknown) => warning(failureOf(error).message, "people need a browser on the computer that they log in from"),
+      (error: unknown) => warning(toFailedOutcome(error).message, "people need a browser on the computer that they log in from"),
     ),
 };

@@ -4,7 +4,7 @@ import { sampleProvider } from "@aether/core/internal/identity/login/testing/sam
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkProvider } from "./check.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
-import { clientOf, discover } from "./provider-client.ts";
+import { loadClient, discover } from "./provider-client.ts";
 import { startProvider, type RealProvider } from "./testing/real-provider.ts";
 
 const newKey = () => generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey;
@@ -45,7 +45,7 @@ describe("a login at oidc-provider", { timeout: 60_000 }, () => {
 
   it("works for a client with a secret, which the check tries", async () => {
     const settings = { ...provider, clientId: "with-secret", clientSecret: "${secrets:aether-login/client-secret}" };
-    const client = await clientOf(settings, async () => "secret");
+    const client = await loadClient(settings, async () => "secret");
     expect(await authenticate(client, await discover(client), key, await codeOf("ann", client))).toEqual(ann);
     const checked = async (lookUp: () => Promise<string>) =>
       (await checkProvider(settings, lookUp)).find(({ check }) => check === "client")?.result;

@@ -2,7 +2,7 @@
 import { hash, randomBytes, type KeyObject } from "node:crypto";
 import { redirectUri, type LoginSteps, type Proof } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type OidcProvider } from "@aether/core/internal/identity/login/provider";
-import { accountOf, claimOf, groupsOf, verifyIdToken } from "./id-token.ts";
+import { readAccount, readClaim, readGroups, verifyIdToken } from "./id-token.ts";
 import { errorOf, LoginRefused, post, read, scopeOf, type Client, type Discovery, type JsonObject } from "./provider-client.ts";
 
 export interface Authenticated {
@@ -88,16 +88,16 @@ export async function authenticate(
   // Read for each login, so a new key counts at once and a withdrawn one no longer.
   const keys = await read(provider, discovery.keys);
   const claims = await verifyIdToken(provider, keys, token, "code" in proof ? nonceOf(key) : null);
-  const has = (name: string): boolean => claimOf(claims, name) !== undefined;
+  const has = (name: string): boolean => readClaim(claims, name) !== undefined;
   const hasName = has(provider.nameClaim) && (provider.nameClaim !== "email" || has("email_verified"));
   const hasGroups = has(provider.groupsClaim);
   const more = hasName && hasGroups ? {} : await userinfo(provider, discovery, accessToken, claims.sub);
   // An address and its `email_verified` must come from the same source.
-  const named = hasName || claimOf(more, provider.nameClaim) === undefined ? claims : more;
+  const named = hasName || readClaim(more, provider.nameClaim) === undefined ? claims : more;
   return {
     subject: claims.sub,
-    account: accountOf(named, provider.nameClaim),
-    groups: groupsOf({ ...more, ...claims }, provider.groupsClaim),
+    account: readAccount(named, provider.nameClaim),
+    groups: readGroups({ ...more, ...claims }, provider.groupsClaim),
   };
 }
 

@@ -2,7 +2,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { sampleProvider } from "@aether/core/internal/identity/login/testing/samples";
 import { SignJWT, UnsecuredJWT } from "jose";
 import { describe, expect, it } from "vitest";
-import { accountOf, groupsOf, verifyIdToken } from "./id-token.ts";
+import { readAccount, readGroups, verifyIdToken } from "./id-token.ts";
 
 const newPair = () => generateKeyPairSync("ec", { namedCurve: "P-256" });
 const pair = newPair();
@@ -41,25 +41,25 @@ describe("an ID token", () => {
 
 describe("claims", () => {
   it("give a name of one line, and an address only if it is verified", () => {
-    expect(accountOf({ upn: "ann" }, "upn")).toBe("ann");
-    expect(accountOf({ email: "a@b", email_verified: "true" }, "email")).toBe("a@b");
+    expect(readAccount({ upn: "ann" }, "upn")).toBe("ann");
+    expect(readAccount({ email: "a@b", email_verified: "true" }, "email")).toBe("a@b");
     for (const verified of [undefined, false, "false"])
-      expect(() => accountOf({ email: "a@b", email_verified: verified }, "email")).toThrow("not verified");
-    for (const upn of ["a\nb", "", 7, "a".repeat(256)]) expect(() => accountOf({ upn }, "upn")).toThrow('claims seen: ["upn"]');
+      expect(() => readAccount({ email: "a@b", email_verified: verified }, "email")).toThrow("not verified");
+    for (const upn of ["a\nb", "", 7, "a".repeat(256)]) expect(() => readAccount({ upn }, "upn")).toThrow('claims seen: ["upn"]');
   });
 
   it("give groups from a list, one text, a path or a name with dots", () => {
-    expect(groupsOf({ groups: ["a", 1, "b"] }, "groups")).toEqual(["a", "b"]);
-    expect(groupsOf({ groups: "a b" }, "groups")).toEqual(["a b"]);
-    expect(groupsOf({ realm_access: { roles: ["a"] } }, "realm_access.roles")).toEqual(["a"]);
-    expect(groupsOf({ "https://example.org/groups": ["a"] }, "https://example.org/groups")).toEqual(["a"]);
-    expect(() => groupsOf({}, "constructor.name")).toThrow("sent no groups");
+    expect(readGroups({ groups: ["a", 1, "b"] }, "groups")).toEqual(["a", "b"]);
+    expect(readGroups({ groups: "a b" }, "groups")).toEqual(["a b"]);
+    expect(readGroups({ realm_access: { roles: ["a"] } }, "realm_access.roles")).toEqual(["a"]);
+    expect(readGroups({ "https://example.org/groups": ["a"] }, "https://example.org/groups")).toEqual(["a"]);
+    expect(() => readGroups({}, "constructor.name")).toThrow("sent no groups");
   });
 });
 
 it("tells a person whose groups Entra ID has left out, because they are over 200, what helps", () => {
   const claims = { _claim_names: { groups: "src1" }, _claim_sources: { src1: { endpoint: "https://graph.example" } } };
-  expect(() => groupsOf(claims, "groups")).toThrow(
+  expect(() => readGroups(claims, "groups")).toThrow(
     expect.objectContaining({ rejection: expect.objectContaining({ hint: expect.stringContaining("app roles") }) }),
   );
 });

@@ -38,13 +38,13 @@ export async function verifyIdToken(
 }
 
 /** The claim of exactly this name, or else the one at this path, such as `realm_access.roles`. */
-export function claimOf(claims: JsonObject, name: string): unknown {
+export function readClaim(claims: JsonObject, name: string): unknown {
   const step = (value: unknown, key: string): unknown => (isObject(value) && Object.hasOwn(value, key) ? value[key] : undefined);
   return step(claims, name) ?? name.split(".").reduce(step, claims);
 }
 
-export function accountOf(claims: JsonObject, nameClaim: string): string {
-  const account = claimOf(claims, nameClaim);
+export function readAccount(claims: JsonObject, nameClaim: string): string {
+  const account = readClaim(claims, nameClaim);
   if (!isLine(account)) throw missingClaim(claims, nameClaim, "name");
   // Amazon Cognito sends the text "true".
   if (nameClaim === "email" && claims["email_verified"] !== true && claims["email_verified"] !== "true") {
@@ -55,8 +55,8 @@ export function accountOf(claims: JsonObject, nameClaim: string): string {
 }
 
 /** One text is one group. */
-export function groupsOf(claims: JsonObject, groupsClaim: string): readonly string[] {
-  const groups = claimOf(claims, groupsClaim);
+export function readGroups(claims: JsonObject, groupsClaim: string): readonly string[] {
+  const groups = readClaim(claims, groupsClaim);
   // OpenID Connect Core, 5.6.2. Entra ID does so for a person in more than 200 groups.
   if (groups === undefined && isObject(claims["_claim_names"]) && Object.hasOwn(claims["_claim_names"], groupsClaim)) {
     const hint =

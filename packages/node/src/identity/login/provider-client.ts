@@ -67,7 +67,7 @@ export async function read(trust: Trust, url: string, headers: Record<string, st
   throw new LoginRefused("not_ready", `${url} answered with status ${status}`);
 }
 
-export async function clientOf(provider: OidcProvider, lookUp: LookUpSecret | undefined): Promise<Client> {
+export async function loadClient(provider: OidcProvider, lookUp: LookUpSecret | undefined): Promise<Client> {
   if (provider.clientSecret === undefined || lookUp === undefined) return provider;
   const secret = await lookUp(provider.clientSecret).catch(({ message }: Error) => {
     throw new LoginRefused("not_ready", message, "an operator stores the client's secret: aether secret set --help");

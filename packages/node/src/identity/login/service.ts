@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import { reject } from "@aether/core/internal/kernel/command";
-import { faultsOf } from "@aether/core/internal/kernel/define";
+import { formatIssues } from "@aether/core/internal/kernel/define";
 import { between, text } from "@aether/core/internal/kernel/fields";
 import { RecordLogin } from "@aether/core/internal/identity/login/commands";
 import { noProvider } from "@aether/core/internal/identity/login/decide";
@@ -18,7 +18,15 @@ import { sendProblem } from "../../base/http/problem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
 import { StrangerLimits } from "./limits.ts";
-import { clientOf, discover, LoginRefused, objectOf, type Client, type Discovery, type LookUpSecret } from "./provider-client.ts";
+import {
+  loadClient,
+  discover,
+  LoginRefused,
+  objectOf,
+  type Client,
+  type Discovery,
+  type LookUpSecret,
+} from "./provider-client.ts";
 
 export interface LoginParts extends OperationDeps {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -63,7 +71,7 @@ export class LoginService {
     try {
       if (!this.#limits.admits(address, performance.now()))
         throw new LoginRefused("too_many", "this member gets too many login requests", "try again in a minute");
-      const answer = await this.#step(`${request.method} ${request.url}`, await bodyOf(request), address);
+      const answer = await this.#step(`${request.method} ${request.url}`, await readBody(request), address);
       response.writeHead(200, { "content-type": "application/json" }).end(`${JSON.stringify(answer)}\n`);
     } catch (error) {
       const failed = reject(
@@ -82,7 +90,10 @@ export class LoginService {
       case `POST ${loginPath}/browser`: {
         const request = parse(BrowserRequest, body);
         const [provider, discovery] = await this.#provider();
-        return { url: authorizationUrl(provider, discovery, keyOf(request.publicKey), request), issuer: provider.issuer };
+        return {
+          url: authorizationUrl(provider, discovery, parsePublicKey(request.publicKey), request),
+          issuer: provider.issuer,
+        };
       }
       case `POST ${loginPath}/device`:
         return beginDeviceFlow(...(await this.#provider()));
@@ -95,7 +106,7 @@ export class LoginService {
 
   async #certify(request: typeof CertificateRequest.Type, from: string): Promise<LoginSteps["certificate"]["answer"]> {
     const { cluster, node, tls } = this.#p;
-    const key = keyOf(request.publicKey);
+    const key = parsePublicKey(request.publicKey);
     // The proof can be redeemed only once: a member that cannot finish must leave it to another.
     const [provider, discovery] = await this.#provider();
     const ca = await tls.authority();
@@ -127,7 +138,7 @@ export class LoginService {
     const settings = providerOf(this.#p.store.world);
     if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
     // Whoever asks is a stranger yet, and learns nothing of the member's files.
-    const provider = await clientOf(settings, this.#p.lookUpSecret).catch(() => {
+    const provider = await loadClient(settings, this.#p.lookUpSecret).catch(() => {
       throw new LoginRefused("not_ready", `${this.#p.node} does not have the client's secret`);
     });
     const [key, at] = [`${provider.issuer}\n${provider.ca}`, performance.now()];
@@ -138,7 +149,7 @@ export class LoginService {
   }
 }
 
-async function bodyOf(request: IncomingMessage): Promise<unknown> {
+async function readBody(request: IncomingMessage): Promise<unknown> {
   if (!(Number(request.headers["content-length"]) <= bodyBytesMax))
     throw new LoginRefused("too_large", `a login request needs a Content-Length of at most ${bodyBytesMax}`, "use aether login");
   const timer = setTimeout(() => request.destroy(), bodyMs).unref();
@@ -149,10 +160,10 @@ async function bodyOf(request: IncomingMessage): Promise<unknown> {
 function parse<A>(schema: Schema.Codec<A, unknown>, body: unknown): A {
   const result = Schema.decodeUnknownResult(schema)(body);
   if (Result.isSuccess(result)) return result.success;
-  throw new LoginRefused("invalid", faultsOf(result.failure.issue).join("; "), "use aether login");
+  throw new LoginRefused("invalid", formatIssues(result.failure.issue).join("; "), "use aether login");
 }
 
-function keyOf(pem: string): KeyObject {
+function parsePublicKey(pem: string): KeyObject {
   try {
     const key = createPublicKey(pem);
     if (key.asymmetricKeyDetails?.namedCurve === "prime256v1") return key;

@@ -9,7 +9,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
 import { identityOf } from "../../base/pki/guard.ts";
 import { reissue } from "../../base/pki/reissue.ts";
-import { validityOf } from "../../base/pki/validity.ts";
+import { checkValidity } from "../../base/pki/validity.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { readPoint, submitCommand, type Asked, type OperationDeps } from "../../cluster/gateway/operations.ts";
 
@@ -47,7 +47,7 @@ async function renew(o: Deps, socket: TLSSocket): Issued {
   if (old === undefined) return reject("unauthenticated", "the connection has closed", "ask again");
   if (loginIdOf(identityOf(socket).name) !== undefined)
     return reject("conflict", "the certificate of a login is never renewed", "run aether login");
-  if (validityOf(old, Date.now()) !== "due") return { index: o.store.applied, certificate: old.toString() };
+  if (checkValidity(old, Date.now()) !== "due") return { index: o.store.applied, certificate: old.toString() };
   const ca = await signer(o);
   if ("rejected" in ca) return ca;
   const certificate = await reissue(ca, old);

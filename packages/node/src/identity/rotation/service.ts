@@ -17,7 +17,7 @@ import {
   rotations,
   type RotationRow,
 } from "@aether/core/internal/identity/rotation/state";
-import { authoritiesHeader, duties, isRunning } from "@aether/core/internal/identity/rotation/transitions";
+import { authoritiesHeader, phaseRoles, isRunning } from "@aether/core/internal/identity/rotation/transitions";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
@@ -90,7 +90,7 @@ export class RotationService {
   onRequest({ socket }: IncomingMessage, res: ServerResponse): void {
     const row = this.#followed;
     if (row === undefined) return;
-    const { signs } = duties[row.phase];
+    const { signs } = phaseRoles[row.phase];
     const pins = isRunning(row.phase) && signs === "next" && row.phase !== "retiring" ? [row.next, row.previous] : [row[signs]];
     res.setHeader(authoritiesHeader, pins.map(({ pin }) => pin).join(","));
     if (!isRunning(row.phase) || signs === "previous") return;

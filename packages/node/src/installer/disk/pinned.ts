@@ -4,7 +4,7 @@ import { holdsData } from "@aether/core/internal/metal/hardware/facts";
 import { diskIds, findPinned } from "@aether/core/internal/metal/hardware/identity";
 import type { Disk } from "@aether/core/internal/metal/hardware/inventory";
 import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
-import type { Box } from "../../host/boot/box.ts";
+import type { Host } from "../../host/boot/host.ts";
 import { findDisks, type FoundDisk } from "../../host/hardware/disks.ts";
 import { InstallFault } from "../fault.ts";
 
@@ -43,8 +43,8 @@ export const resolveWipes = ({ wipes }: Plan, disks: readonly FoundDisk[], repor
   });
 
 /** Before each step that opens a disk by its name: erasing another can take days, and Linux gives a pulled disk's name to the next. */
-export async function confirmDisk(box: Box, { id, disk }: PinnedWipe): Promise<void> {
-  const now = pinned(id, await findDisks(box.root));
+export async function confirmDisk(host: Host, { id, disk }: PinnedWipe): Promise<void> {
+  const now = pinned(id, await findDisks(host.root));
   if (now?.name !== disk.name || !isAlike(now.facts, disk.facts))
     throw new InstallFault(`${disk.facts.name} is no longer the plan's disk ${id}`, checkDisks);
 }

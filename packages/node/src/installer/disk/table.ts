@@ -1,12 +1,12 @@
 /** Writes a GUID partition table with sfdisk(8). */
-import type { Box } from "../../host/boot/box.ts";
+import type { Host } from "../../host/boot/host.ts";
 import type { FoundDisk } from "../../host/hardware/disks.ts";
 import type { Partition } from "../../host/hardware/gpt.ts";
 
 /** Only the table is written, with its backup at the disk's end. The kernel then knows the new partitions. */
-export async function writeTable(box: Box, disk: FoundDisk, partitions: readonly Partition[], uuid: string): Promise<void> {
+export async function writeTable(host: Host, disk: FoundDisk, partitions: readonly Partition[], uuid: string): Promise<void> {
   const command = ["sfdisk", "--quiet", "--wipe", "never", "--wipe-partitions", "never", disk.path];
-  await box.run(command, sfdiskScript(partitions, disk.sectorBytes, uuid));
+  await host.run(command, sfdiskScript(partitions, disk.sectorBytes, uuid));
 }
 
 function sfdiskScript(partitions: readonly Partition[], sectorBytes: number, tableUuid: string): string {

@@ -26,7 +26,7 @@ ip route show dev eth0
 cat /etc/resolv.conf`;
 
 const installer = `
-import { runProgram } from "${new URL("../../host/boot/box.ts", import.meta.url).href}";
+import { runProgram } from "${new URL("../../host/boot/host.ts", import.meta.url).href}";
 import { networkKeeper } from "${new URL("./bring-up.ts", import.meta.url).href}";
 import { Neighbours } from "${new URL("./neighbours.ts", import.meta.url).href}";
 const box = { root: process.cwd(), run: runProgram };
@@ -38,13 +38,13 @@ console.log("switch", neighbours.added([{ name: "eth0" }])[0].lldp?.systemName);
 it.skipIf(!canRun)(
   "the installer gets its address, routes and name servers from a real DHCP server, and hears the switch",
   () => {
-    const box = new FakeRoot();
-    box.addCard("eth0", "52:54:00:00:00:01");
+    const host = new FakeRoot();
+    host.addCard("eth0", "52:54:00:00:00:01");
     const options = ["subnet 255.255.255.0", "router 192.0.2.2", "dns 192.0.2.53", "search lab.example"].map(
       (each) => `option ${each}`,
     );
-    box.put("etc", {});
-    box.put("", {
+    host.put("etc", {});
+    host.put("", {
       "installer.mjs": installer,
       "udhcpd.conf": [
         "interface switch",
@@ -57,7 +57,7 @@ it.skipIf(!canRun)(
       ].join("\n"),
       frame: Buffer.from(`0180c200000e52540000000288cc0a03${Buffer.from("sw1").toString("hex")}`.padEnd(120, "0"), "hex"),
     });
-    const printed = box.tool(["unshare", ...namespaces, "sh", "-c", site, process.execPath]);
+    const printed = host.tool(["unshare", ...namespaces, "sh", "-c", site, process.execPath]);
     expect(printed).toMatch(/^switch sw1\n/);
     expect(printed).toMatch(/^default via 192\.0\.2\.2 .*metric \d/m);
     expect(printed).toMatch(/^192\.0\.2\.0\/24 .*src 192\.0\.2\.7/m);

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
-import type { Box } from "../../host/boot/box.ts";
-import { findCards } from "../../host/hardware/cards.ts";
+import type { Host } from "../../host/boot/host.ts";
+import { findNics } from "../../host/hardware/nics.ts";
 
 export interface ImageNetwork {
   readonly bond?: { readonly mode: string };
@@ -24,25 +24,21 @@ const bond = "bond0";
 /** The steps for these cards, and the interfaces that then ask DHCP. `isFirst`: no card has been set up before. */
 export function linkSteps(
   network: ImageNetwork,
-  cards: readonly string[],
+  nics: readonly string[],
   isFirst: boolean,
 ): { steps: LinkStep[]; dhcp: string[] } {
   const { mtu, vlan, address } = network;
   const up = (name: string): string[] => ["ip", "link", "set", name, ...(mtu === undefined ? [] : ["mtu", String(mtu)]), "up"];
   const steps: LinkStep[] = isFirst ? [["ip", "link", "set", "lo", "up"]] : [];
-  let links = cards;
-  if (network.bond === undefined) steps.push(...cards.map(up));
+  let links = nics;
+  if (network.bond === undefined) steps.push(...nics.map(up));
   else {
     const setUp = [
       { file: "bonding_masters", value: `+${bond}` },
       { file: `${bond}/bonding/mode`, value: network.bond.mode },
       { file: `${bond}/bonding/miimon`, value: "100" },
     ];
-    steps.push(
-      ...(isFirst ? setUp : []),
-      ...cards.map((card) => ({ file: `${bond}/bonding/slaves`, value: `+${card}` })),
-      up(bond),
-    );
+    steps.push(...(isFirst ? setUp : []), ...nics.map((nic) => ({ file: `${bond}/bonding/slaves`, value: `+${nic}` })), up(bond));
     links = isFirst ? [bond] : [];
   }
   if (vlan !== undefined)
@@ -60,13 +56,13 @@ const topOf = ({ vlan }: ImageNetwork, link: string): string => (vlan === undefi
 /** Where the image's own address belongs, and the steps that move it there from `holder`. It stays while its card has a link. */
 export function addressSteps(
   network: ImageNetwork,
-  cards: readonly Pick<Nic, "name" | "carrier">[],
+  nics: readonly Pick<Nic, "name" | "carrier">[],
   holder: string | undefined,
 ): { holder: string | undefined; steps: LinkStep[] } {
   const { address, gateway } = network;
-  const linked = cards.filter(({ carrier }) => carrier).map(({ name }) => name);
-  const card = linked.find((name) => name === holder) ?? linked[0] ?? holder ?? cards[0]?.name;
-  const next = network.bond === undefined || card === undefined ? card : bond;
+  const linked = nics.filter(({ carrier }) => carrier).map(({ name }) => name);
+  const nic = linked.find((name) => name === holder) ?? linked[0] ?? holder ?? nics[0]?.name;
+  const next = network.bond === undefined || nic === undefined ? nic : bond;
   if (address === undefined || next === undefined || next === holder) return { holder, steps: [] };
   const steps = [
     ...(holder === undefined ? [] : [["ip", "addr", "del", address, "dev", topOf(network, holder)]]),
@@ -102,26 +98,26 @@ cat /run/resolv.* >/etc/resolv.conf
 `;
 
 /** Returns a function that sets up the cards that have appeared since its last call, and names them. */
-export function networkKeeper(box: Box, network: ImageNetwork, warn: (line: string) => void): () => Promise<readonly string[]> {
+export function networkKeeper(host: Host, network: ImageNetwork, warn: (line: string) => void): () => Promise<readonly string[]> {
   const known = new Set<string>();
   let holder: string | undefined;
-  const script = join(box.root, "run/aether-lease");
+  const script = join(host.root, "run/aether-lease");
   return async () => {
     // A bond takes the address of its first card, as in the installed system.
-    const cards = findCards(box.root).toSorted((a, b) => (a.mac < b.mac ? -1 : 1));
-    const fresh = cards.map(({ name }) => name).filter((name) => !known.has(name));
+    const nics = findNics(host.root).toSorted((a, b) => (a.mac < b.mac ? -1 : 1));
+    const fresh = nics.map(({ name }) => name).filter((name) => !known.has(name));
     const { steps, dhcp } = fresh.length === 0 ? { steps: [], dhcp: [] } : linkSteps(network, fresh, known.size === 0);
-    const moved = addressSteps(network, cards, holder);
+    const moved = addressSteps(network, nics, holder);
     ({ holder } = moved);
     if (known.size === 0 && fresh.length > 0) {
-      await mkdir(join(box.root, "run"), { recursive: true });
+      await mkdir(join(host.root, "run"), { recursive: true });
       await writeFile(script, leaseScript, { mode: 0o755 });
       const servers = (network.dns ?? []).map((server) => `nameserver ${server}\n`).join("");
-      for (const file of ["run/resolv.0", "etc/resolv.conf"]) await writeFile(join(box.root, file), servers);
+      for (const file of ["run/resolv.0", "etc/resolv.conf"]) await writeFile(join(host.root, file), servers);
     }
     for (const name of fresh) known.add(name);
     for (const step of [...steps, ...moved.steps]) {
-      const done = "file" in step ? writeFile(join(box.root, "sys/class/net", step.file), step.value) : box.run(step);
+      const done = "file" in step ? writeFile(join(host.root, "sys/class/net", step.file), step.value) : host.run(step);
       await done.catch((error: Error) => warn(`network: ${error.message}`));
     }
     for (const name of dhcp)

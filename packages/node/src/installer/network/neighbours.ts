@@ -2,8 +2,8 @@
 import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Lldp, Nic } from "@aether/core/internal/metal/hardware/inventory";
-import type { Box } from "../../host/boot/box.ts";
-import { findCards } from "../../host/hardware/cards.ts";
+import type { Host } from "../../host/boot/host.ts";
+import { findNics } from "../../host/hardware/nics.ts";
 import { factAt } from "../../host/hardware/sysfs.ts";
 import { parseLldp } from "./lldp.ts";
 
@@ -21,37 +21,37 @@ export function socatArguments(interfaceIndex: number): readonly string[] {
 }
 
 export class Neighbours {
-  readonly #box: Box;
+  readonly #host: Host;
   readonly #seconds: number | undefined;
   readonly #heard = new Map<string, Lldp>();
   readonly #listening = new Set<string>();
   #since = performance.now();
 
-  constructor(box: Box, seconds: number | undefined) {
-    this.#box = box;
+  constructor(host: Host, seconds: number | undefined) {
+    this.#host = host;
     this.#seconds = seconds;
   }
 
-  async listen(cards: readonly string[]): Promise<void> {
-    for (const card of cards) {
+  async listen(nics: readonly string[]): Promise<void> {
+    for (const nic of nics) {
       this.#since = performance.now();
-      this.#listening.add(card);
-      const index = Number(factAt(this.#box.root, "sys/class/net", card, "ifindex"));
+      this.#listening.add(nic);
+      const index = Number(factAt(this.#host.root, "sys/class/net", nic, "ifindex"));
       const socat = execFile("socat", socatArguments(index), { encoding: "buffer", timeout: listenMs }, (_error, frame) => {
-        if (frame.length > 0) this.#heard.set(card, parseLldp(frame));
-        this.#listening.delete(card);
+        if (frame.length > 0) this.#heard.set(nic, parseLldp(frame));
+        this.#listening.delete(nic);
       });
       // With -u it would go on receiving.
       socat.stdout?.once("data", () => socat.kill());
       // Cards drop the frames of a multicast group that nobody has joined.
-      await this.#box.run(["ip", "link", "set", card, "promisc", "on"]).catch(() => undefined);
+      await this.#host.run(["ip", "link", "set", nic, "promisc", "on"]).catch(() => undefined);
     }
   }
 
   /** Waits until every card with a link has a neighbour, but not past the time for that. */
   async settled(onWait: (seconds: number) => void): Promise<void> {
     for (let round = 0; ; round++) {
-      const silent = findCards(this.#box.root).filter(({ name, carrier }) => carrier && this.#listening.has(name));
+      const silent = findNics(this.#host.root).filter(({ name, carrier }) => carrier && this.#listening.has(name));
       const seconds = this.#seconds ?? (silent.every(({ driver }) => virtualDrivers.test(driver)) ? 0 : waitSecondsDefault);
       const leftMs = this.#since + seconds * 1_000 - performance.now();
       if (silent.length === 0 || leftMs <= 0) return;

@@ -37,8 +37,8 @@ it("whatever a switch sends fits an inventory", () => {
   );
 });
 
-const setUp = (network: ImageNetwork, cards: string[], isFirst = true): string[] => {
-  const { steps, dhcp } = linkSteps(network, cards, isFirst);
+const setUp = (network: ImageNetwork, nics: string[], isFirst = true): string[] => {
+  const { steps, dhcp } = linkSteps(network, nics, isFirst);
   return [
     ...steps.map((step) => ("file" in step ? `${step.file} ${step.value}` : step.join(" "))),
     ...dhcp.map((name) => `dhcp ${name}`),
@@ -69,8 +69,8 @@ it("every card asks DHCP, unless the image has an address", () => {
 it("the image's address moves to a card that has a link, and stays there", () => {
   const network = { address: "2001:db8::7/64", gateway: "2001:db8::1" };
   const moves = (holder: string | undefined, linked: string, more = {}) => {
-    const cards = ["eth0", "eth1"].map((name) => ({ name, carrier: linked.includes(name) }));
-    return addressSteps({ ...network, ...more }, cards, holder).steps.map((step) => Object.values(step).join(" "));
+    const nics = ["eth0", "eth1"].map((name) => ({ name, carrier: linked.includes(name) }));
+    return addressSteps({ ...network, ...more }, nics, holder).steps.map((step) => Object.values(step).join(" "));
   };
   expect(moves(undefined, "")).toEqual(["ip addr add 2001:db8::7/64 dev eth0", "ip -6 route replace default via 2001:db8::1"]);
   expect(moves("eth0", "eth1").slice(0, 2)).toEqual([

@@ -73,7 +73,7 @@ export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search
   };
   const untagged = vlan === null ? addresses : { "link-local": [] };
   const names = cards.map((_, at) => `lan${at}`);
-  const card = (at: number): object => ({
+  const nic = (at: number): object => ({
     match: { macaddress: cards[at] },
     ...(!(hasNetplan && bondMode !== null) && { "set-name": names[at] }),
     ...link,
@@ -83,7 +83,7 @@ export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search
   const parameters = { mode: bondMode, "mii-monitor-interval": linkCheckMs };
   return {
     version: 2,
-    ethernets: Object.fromEntries(names.map((name, at) => [name, card(at)])),
+    ethernets: Object.fromEntries(names.map((name, at) => [name, nic(at)])),
     ...(bondMode !== null && {
       bonds: { [bond]: { interfaces: names, macaddress: cards[0], parameters, ...link, ...untagged } },
     }),

@@ -29,7 +29,7 @@ export async function aetherSystem(target: Target, file: SystemFile): Promise<Sy
   const { box, plan, disk } = target;
   const layout = planLayout(plan.diskPolicy.layout, disk, target.espUuid);
   const { esp, root, data } = layout;
-  const rootBytes = rootBytesOf(await readEntry(file, "aether-system.json", bytesMax.manifest));
+  const rootBytes = parseRootBytes(await readEntry(file, "aether-system.json", bytesMax.manifest));
   const boot = await readEntry(file, "boot.efi", bytesMax.boot);
   const packedBytes = await nextEntry(file, "root.ext4.zst");
   if (!boot.includes(placeholder)) throw malformed(`the command line of boot.efi lacks ${placeholder}`);
@@ -71,7 +71,7 @@ export async function aetherSystem(target: Target, file: SystemFile): Promise<Sy
   };
 }
 
-function rootBytesOf(manifest: Buffer): number {
+function parseRootBytes(manifest: Buffer): number {
   const fields = parseJson(manifest.toString()) as { readonly format?: unknown; readonly rootBytes?: unknown } | null | undefined;
   if (fields === undefined) throw malformed("its manifest is not JSON");
   if (typeof fields?.format === "number" && fields.format > 1)

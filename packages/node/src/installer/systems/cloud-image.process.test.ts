@@ -14,25 +14,25 @@ import { parseQcow2, qcow2Clusters } from "./qcow2.ts";
 import { makeHostKey } from "./ssh-host-key.ts";
 
 /** 6 MiB, numbered like Ubuntu's, with a first partition that begins right after the table. */
-function diskImage(box: FakeRoot): Buffer {
-  box.put("", { image: Buffer.alloc(6 * mib), loader: "cloud system" });
+function diskImage(host: FakeRoot): Buffer {
+  host.put("", { image: Buffer.alloc(6 * mib), loader: "cloud system" });
   const table =
     'label: gpt\nfirst-lba: 34\np14 : start=34, size=2014, name="a \\x22b\\x22 ü", attrs="LegacyBIOSBootable GUID:59"\n';
-  box.tool(["sfdisk", "-q", "image"], `${table}p15 : start=2048, size=4096, type=U\np1 : start=6144, size=4096\n`);
-  box.tool(["mkfs.vfat", "--offset=2048", "image", "2048"]);
-  box.tool(["mmd", "-i", `image@@${mib}`, "::EFI", "::EFI/BOOT"]);
-  box.tool(["mcopy", "-i", `image@@${mib}`, "loader", "::EFI/BOOT/BOOTX64.EFI"]);
-  const image = readFileSync(box.at("image"))
+  host.tool(["sfdisk", "-q", "image"], `${table}p15 : start=2048, size=4096, type=U\np1 : start=6144, size=4096\n`);
+  host.tool(["mkfs.vfat", "--offset=2048", "image", "2048"]);
+  host.tool(["mmd", "-i", `image@@${mib}`, "::EFI", "::EFI/BOOT"]);
+  host.tool(["mcopy", "-i", `image@@${mib}`, "loader", "::EFI/BOOT/BOOTX64.EFI"]);
+  const image = readFileSync(host.at("image"))
     .fill("root", 3 * mib, 4 * mib)
     .fill("boot", 34 * 512, 20_000);
   randomBytes(100_000).copy(image, 4 * mib);
-  writeFileSync(box.at("image"), image);
+  writeFileSync(host.at("image"), image);
   return image;
 }
 
-function converted(box: FakeRoot, ...options: string[]): Buffer {
-  box.tool(["qemu-img", "convert", "-f", "raw", "-O", "qcow2", ...options, "image", "image.qcow2"]);
-  return readFileSync(box.at("image.qcow2"));
+function converted(host: FakeRoot, ...options: string[]): Buffer {
+  host.tool(["qemu-img", "convert", "-f", "raw", "-O", "qcow2", ...options, "image", "image.qcow2"]);
+  return readFileSync(host.at("image.qcow2"));
 }
 
 async function unpacked(file: Buffer): Promise<Buffer> {
@@ -45,61 +45,61 @@ async function unpacked(file: Buffer): Promise<Buffer> {
 
 describe.skipIf(!hasDiskTools || !has("qemu-img"))("a cloud-init image", () => {
   const machine = (diskBytes = 272 * mib): FileBox => {
-    const box = new FileBox(diskBytes);
-    box.put("opt/aether", Object.fromEntries(agentProgram.map((name) => [name, name])));
-    return box;
+    const host = new FileBox(diskBytes);
+    host.put("opt/aether", Object.fromEntries(agentProgram.map((name) => [name, name])));
+    return host;
   };
   const network = { ...planFor(Buffer.alloc(0)).network, bondMode: "active-backup" as const };
-  const install = (box: FileBox, artifact: Buffer, serial = "A", planned = artifact): Promise<void> =>
-    box.install(artifact, planFor(planned, serial, { network }, "cloud-init"));
+  const install = (host: FileBox, artifact: Buffer, serial = "A", planned = artifact): Promise<void> =>
+    host.install(artifact, planFor(planned, serial, { network }, "cloud-init"));
 
   it.each(["raw", "qcow2"])("is written whole from %s, and boots only once its seed is there", async (format) => {
-    const box = machine();
-    const image = diskImage(box);
-    box.afterEach = () => {
-      if (box.calls.at(-1)?.request["step"] !== "boot-loader") expect(box.table("vda").length).toBeLessThanOrEqual(1);
+    const host = machine();
+    const image = diskImage(host);
+    host.afterEach = () => {
+      if (host.calls.at(-1)?.request["step"] !== "boot-loader") expect(host.table("vda").length).toBeLessThanOrEqual(1);
     };
-    await install(box, format === "raw" ? image : converted(box, "-c"));
-    const partitions = (file: string): string[] => box.tool(["sfdisk", "--dump", file]).match(/\d+ : start.*|label-id.*/g) ?? [];
+    await install(host, format === "raw" ? image : converted(host, "-c"));
+    const partitions = (file: string): string[] => host.tool(["sfdisk", "--dump", file]).match(/\d+ : start.*|label-id.*/g) ?? [];
     expect(partitions("dev/vda").slice(0, -1)).toEqual(partitions("image"));
-    expect(box.tool(["sfdisk", "--verify", "dev/vda"])).toContain("No errors detected");
-    box.tool(["cmp", "-i", `${34 * 512}`, "-n", `${5 * mib - 34 * 512}`, "image", "dev/vda"]);
-    expect(box.bootable()).toEqual(["vda: cloud system", "vda: the installer"]);
-    const [seed, esp] = [box.table("vda").at(-1)!, box.table("vda").at(-2)!];
-    expect((await box.variables.inOrder())[0]).toMatchObject({ description: "Aether", partition: esp.uuid.toLowerCase() });
-    expect(box.tool(["blkid", "-p", "-O", `${seed.start * 512}`, "dev/vda"])).toContain('LABEL="CIDATA"');
-    expect(box.fatFile("vda", seed, "user-data")).toContain(`by-partuuid/${seed.uuid.toLowerCase()}`);
-    expect(box.fatFile("vda", seed, "network-config")?.match(/"(?:bonds|set-name)"/g)).toEqual(['"bonds"']);
-    expect(box.fatFile("vda", seed, "opt/aether/bin/node")).toBe("bin/node");
-    await expect(install(box, image, "B")).rejects.toThrow("/dev/vda holds another cloud-init system");
+    expect(host.tool(["sfdisk", "--verify", "dev/vda"])).toContain("No errors detected");
+    host.tool(["cmp", "-i", `${34 * 512}`, "-n", `${5 * mib - 34 * 512}`, "image", "dev/vda"]);
+    expect(host.bootable()).toEqual(["vda: cloud system", "vda: the installer"]);
+    const [seed, esp] = [host.table("vda").at(-1)!, host.table("vda").at(-2)!];
+    expect((await host.variables.inOrder())[0]).toMatchObject({ description: "Aether", partition: esp.uuid.toLowerCase() });
+    expect(host.tool(["blkid", "-p", "-O", `${seed.start * 512}`, "dev/vda"])).toContain('LABEL="CIDATA"');
+    expect(host.fatFile("vda", seed, "user-data")).toContain(`by-partuuid/${seed.uuid.toLowerCase()}`);
+    expect(host.fatFile("vda", seed, "network-config")?.match(/"(?:bonds|set-name)"/g)).toEqual(['"bonds"']);
+    expect(host.fatFile("vda", seed, "opt/aether/bin/node")).toBe("bin/node");
+    await expect(install(host, image, "B")).rejects.toThrow("/dev/vda holds another cloud-init system");
   });
 
   it("is refused when it is damaged, no UEFI disk, or too large", async () => {
-    const box = machine();
-    const image = diskImage(box);
-    await expect(install(box, randomBytes(mib))).rejects.toThrow("has no GUID partition table");
+    const host = machine();
+    const image = diskImage(host);
+    await expect(install(host, randomBytes(mib))).rejects.toThrow("has no GUID partition table");
     await expect(install(machine(260 * mib), image)).rejects.toThrow("needs a disk of 264 MiB");
-    await expect(install(box, image.subarray(0, 4 * mib))).rejects.toThrow("is cut short");
-    await expect(install(box, Buffer.from(image).fill(1, 4 * mib, 5 * mib), "A", image)).rejects.toThrow(
+    await expect(install(host, image.subarray(0, 4 * mib))).rejects.toThrow("is cut short");
+    await expect(install(host, Buffer.from(image).fill(1, 4 * mib, 5 * mib), "A", image)).rejects.toThrow(
       "arrived with the digest",
     );
-    expect(box.bootable()).toEqual(["vda: the installer"]);
+    expect(host.bootable()).toEqual(["vda: the installer"]);
   });
 
   it("is read from qcow2 as qemu-img wrote it, and a damaged one is only ever a fault", async () => {
-    const box = new FakeRoot();
-    const image = diskImage(box);
+    const host = new FakeRoot();
+    const image = diskImage(host);
     for (const options of [[], ["-c", "-o", "compat=0.10,cluster_size=4096"], ["-c", "-o", "compression_type=zstd"]])
-      expect((await unpacked(converted(box, ...options))).equals(image), options.join(" ")).toBe(true);
-    await expect(unpacked(converted(box, "-o", "extended_l2=on"))).rejects.toThrow("subclusters");
-    converted(box);
-    box.tool(["qemu-io", "-c", "write -z 3M 64k", "image.qcow2"]);
-    expect((await unpacked(readFileSync(box.at("image.qcow2")))).equals(image.fill(0, 3 * mib, 3 * mib + 65_536))).toBe(true);
-    box.tool(["qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", "image", "overlay"]);
-    await expect(unpacked(readFileSync(box.at("overlay")))).rejects.toThrow("backing file");
+      expect((await unpacked(converted(host, ...options))).equals(image), options.join(" ")).toBe(true);
+    await expect(unpacked(converted(host, "-o", "extended_l2=on"))).rejects.toThrow("subclusters");
+    converted(host);
+    host.tool(["qemu-io", "-c", "write -z 3M 64k", "image.qcow2"]);
+    expect((await unpacked(readFileSync(host.at("image.qcow2")))).equals(image.fill(0, 3 * mib, 3 * mib + 65_536))).toBe(true);
+    host.tool(["qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", "image", "overlay"]);
+    await expect(unpacked(readFileSync(host.at("overlay")))).rejects.toThrow("backing file");
 
-    box.put("", { image: Buffer.alloc(8_192, "text") });
-    const small = converted(box, "-c", "-o", "cluster_size=512");
+    host.put("", { image: Buffer.alloc(8_192, "text") });
+    const small = converted(host, "-c", "-o", "cluster_size=512");
     for (let at = 4; at < small.length; at += at < 112 ? 1 : 7)
       await unpacked(Buffer.from(small).fill((at * 37) & 255, at, at + 1)).catch((error) =>
         expect(error, `byte ${at}`).toBeInstanceOf(InstallFault),
@@ -126,7 +126,7 @@ json.dump(user, sys.stdout)`;
 it.skipIf(!existsSync(join(validators, "usr/libexec/netplan/generate")))(
   "cloud-init and netplan take the seeds, and netplan agrees with our own networkd files",
   () => {
-    const box = new FakeRoot();
+    const host = new FakeRoot();
     const plan = planFor(Buffer.alloc(0));
     const changes: readonly Partial<NetworkPlan>[] = [
       {},
@@ -143,10 +143,10 @@ it.skipIf(!existsSync(join(validators, "usr/libexec/netplan/generate")))(
     const networks = changes.map((change) => ({ ...plan.network, ...change }));
     const identity = { hostName: "no", hostKey: makeHostKey(), agentFiles: [] };
     for (const [at, network] of networks.entries()) {
-      box.put(`seed${at}`, seedFiles({ ...plan, network }, identity, "uuid", true));
-      box.put(`seed${at}/etc/netplan`, {});
+      host.put(`seed${at}`, seedFiles({ ...plan, network }, identity, "uuid", true));
+      host.put(`seed${at}/etc/netplan`, {});
     }
-    const read = box.tool([
+    const read = host.tool([
       "env",
       `PYTHONPATH=${validators}/usr/lib/python3/dist-packages`,
       "/usr/bin/python3",
@@ -154,7 +154,7 @@ it.skipIf(!existsSync(join(validators, "usr/libexec/netplan/generate")))(
       checkSeeds,
     ]);
     expect(JSON.parse(read)).toMatchObject({ hostname: "no", ssh_authorized_keys: plan.sshKeys });
-    box.tool(["sh", "-n", "seed0/first-boot.sh"]);
+    host.tool(["sh", "-n", "seed0/first-boot.sh"]);
 
     const shared =
       /^(?:\w*Address|Gateway|DNS|Domains|DHCP|ClientIdentifier|UseDNS|VLAN|Id|Kind|Bond|Mode|MIIMonitorSec|MTUBytes)=.*/gm;
@@ -163,15 +163,15 @@ it.skipIf(!existsSync(join(validators, "usr/libexec/netplan/generate")))(
     for (const [at, network] of networks.entries()) {
       // Without a PATH it finds no udevadm to tell.
       const libraries = `LD_LIBRARY_PATH=${validators}/usr/lib/x86_64-linux-gnu`;
-      box.tool([
+      host.tool([
         "env",
         libraries,
         "PATH=/nonexistent",
         `${validators}/usr/libexec/netplan/generate`,
         "--root-dir",
-        box.at(`seed${at}`),
+        host.at(`seed${at}`),
       ]);
-      const folder = box.at(`seed${at}/run/systemd/network`);
+      const folder = host.at(`seed${at}/run/systemd/network`);
       const theirs = readdirSync(folder).map((name) => readFileSync(join(folder, name), "utf8"));
       expect(settings(Object.values(networkdFiles(network)))).toEqual(settings(theirs));
     }

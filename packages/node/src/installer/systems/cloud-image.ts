@@ -3,7 +3,7 @@ import { mkdir, open, readFile, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { espName } from "../../host/boot/esp.ts";
-import { readerOf } from "../../host/hardware/disk-contents.ts";
+import { createReader } from "../../host/hardware/disk-contents.ts";
 import { espType, isEsp, readGpt, type Gpt } from "../../host/hardware/gpt.ts";
 import { mib, newPartition, usableEnd } from "../disk/layout.ts";
 import { writeTable } from "../disk/table.ts";
@@ -34,7 +34,7 @@ export async function cloudImage(target: Target, file: SystemFile): Promise<Syst
   const esp = { ...newPartition(seedNumber, espName, espType, room, espBytes), uuid: target.espUuid };
   const head = await file.peek(mib);
   const qcow2 = parseQcow2(head);
-  if (qcow2 === null) await tableOf(head);
+  if (qcow2 === null) await readPartitionTable(head);
   const fileBytes = plan.systemBytes ?? 0;
   const needed = qcow2 === null ? fileBytes : qcow2.bytes + fileBytes + mib;
   if (needed > room) {
@@ -94,7 +94,7 @@ function checkDisks({ disk, kept }: Target): void {
     );
 }
 
-async function tableOf(head: Buffer): Promise<Gpt> {
+async function readPartitionTable(head: Buffer): Promise<Gpt> {
   const table = await readGpt(async (at, bytes) => head.subarray(at, at + bytes), 512);
   if (table === null) throw unbootable("has no GUID partition table");
   if (!table.partitions.some(isEsp)) throw unbootable("has no EFI system partition");
@@ -106,7 +106,7 @@ async function tableOf(head: Buffer): Promise<Gpt> {
 async function convert(path: string, { start, bytes }: Extent, image: Qcow2, progress: Progress): Promise<Gpt> {
   const handle = await open(path, "r");
   try {
-    const read = readerOf(handle);
+    const read = createReader(handle);
     const clusters = qcow2Clusters(image, async (at, length) =>
       at >= bytes ? Buffer.alloc(0) : read(start + at, Math.min(length, bytes - at)),
     );
@@ -118,7 +118,7 @@ async function convert(path: string, { start, bytes }: Extent, image: Qcow2, pro
 
 /** All of the image from the end of its table to the end of its last partition. */
 async function writePartitions(path: string, image: ByteReader, imageBytes: number, progress: Progress): Promise<Gpt> {
-  const table = await tableOf(await image.peek(mib));
+  const table = await readPartitionTable(await image.peek(mib));
   const end = Math.max(...table.partitions.map(({ start, bytes }) => start + bytes));
   if (end > imageBytes) throw unbootable("is cut short: it ends before its last partition");
   await image.read(tableBytes);

@@ -1,13 +1,13 @@
 /** What every kind of system gives the installer: docs/internals/metal/installer.md. */
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
-import type { Box } from "../../host/boot/box.ts";
+import type { Host } from "../../host/boot/host.ts";
 import type { FoundDisk } from "../../host/hardware/disks.ts";
 import type { Partition } from "../../host/hardware/gpt.ts";
 import type { Progress } from "../disk/write.ts";
 import type { Identity } from "./identity.ts";
 
 export interface Target {
-  readonly box: Box;
+  readonly box: Host;
   readonly plan: InstallPlan;
   readonly disk: FoundDisk;
   /** The other disks that the plan does not wipe. */

@@ -34,8 +34,8 @@ export function parseQcow2(head: Buffer): Qcow2 | null {
     Number(head.readBigUInt64BE(40)),
     2 ** clusterBits,
   ];
-  const isSound = clusterBits >= 9 && clusterBits <= 21 && tableEntries <= tableEntriesMax && Number.isSafeInteger(tableOffset);
-  if (!isSound || bytes > (tableEntries * clusterBytes ** 2) / 8) throw unreadable("has a damaged header");
+  const isIntact = clusterBits >= 9 && clusterBits <= 21 && tableEntries <= tableEntriesMax && Number.isSafeInteger(tableOffset);
+  if (!isIntact || bytes > (tableEntries * clusterBytes ** 2) / 8) throw unreadable("has a damaged header");
   return { bytes, clusterBytes, tableOffset, tableEntries, isZstd: (required & features.compressionType) !== 0n };
 }
 

@@ -5,7 +5,7 @@ import { zstdCompressSync } from "node:zlib";
 import { defaultDiskPolicy } from "@aether/core/internal/metal/objects/objects";
 import type { Order } from "@aether/core/internal/metal/install-protocol/calls";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
-import type { Box, Volume } from "../../host/boot/box.ts";
+import type { Host, Volume } from "../../host/boot/host.ts";
 import { BootVariables } from "../../host/boot/efi-variables.ts";
 import { FakeRoot, has } from "../../host/hardware/testing/fake-root.ts";
 import type { Bench } from "../attempt.ts";
@@ -26,7 +26,7 @@ export interface TableEntry {
   readonly type: string;
 }
 
-export class FileBox extends FakeRoot implements Box {
+export class FileBox extends FakeRoot implements Host {
   /** Called after each program, mount and piece of a download. If it throws, that is a power cut. */
   afterEach = (): void => undefined;
   readonly calls: { readonly name: string; readonly request: Record<string, unknown> }[] = [];

@@ -11,7 +11,7 @@ import {
 } from "@aether/core/internal/maintenance/provisioning/plan";
 import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { secretHash } from "../../agent/link/keys.ts";
-import { makeJoins } from "../../cluster/enrolment/joins.ts";
+import { makeJoins } from "../../cluster/enrollment/joins.ts";
 import { cluster, joinsGiven, type FleetWorld } from "./testing/fleet-world.ts";
 import { hetzner, nodesAt, settle, vendors, worldOf } from "./testing/vendors.ts";
 import { ask } from "../../cluster/provider/ask.ts";

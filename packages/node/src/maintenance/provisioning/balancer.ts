@@ -3,13 +3,13 @@ import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/internal/contract/provider";
 import { RecordTargets, WantTargets } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
 import { conditionsOf, type Target, type Targets } from "@aether/core/internal/cluster/cloud-instance-condition/state";
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
 import type { Answer } from "@aether/store/internal/types";
 import { ask } from "../../cluster/provider/ask.ts";
-import { later, nothing, said, conditionOf, type Outcome } from "./calls.ts";
+import { later, nothing, withReceipts, toCondition, type Outcome } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
 
 export interface BalancerParts {
@@ -26,23 +26,23 @@ export interface BalancerParts {
 }
 
 /** Between two looks whether somebody has changed the balancer. */
-export const lookEveryMs = 60_000;
+export const pollEveryMs = 60_000;
 
 export function makeBalancer(p: BalancerParts): PeriodicTask {
-  let nextLook = 0;
+  let nextPoll = 0;
   return {
     name: "load balancer",
-    nextAt: () => nextLook,
+    nextAt: () => nextPoll,
     due: () => {
       const desired = desiredTargets(p.world);
       const known = conditionsOf(p.world).targets;
       // none on duty: nobody has told that none is wanted
       if (desired.length === 0) return null;
       if (isOpen(known, p.balancer, desired)) return (signal) => reconcile(p, desired, signal);
-      if (p.now() < nextLook) return null;
+      if (p.now() < nextPoll) return null;
       return async (signal) => {
-        const outcome = await look(p, desired, signal);
-        nextLook = p.now() + lookEveryMs;
+        const outcome = await syncTargets(p, desired, signal);
+        nextPoll = p.now() + pollEveryMs;
         return outcome;
       };
     },
@@ -52,7 +52,7 @@ export function makeBalancer(p: BalancerParts): PeriodicTask {
 /** By node. */
 function desiredTargets(world: World): readonly Target[] {
   return membersOnDuty(world).flatMap(({ name: node }) => {
-    const machine = world.get(instances, node)?.row;
+    const machine = world.get(cloudInstances, node)?.row;
     const isServing = machine?.state === "enrolled" && machine.id !== null;
     return isServing ? [{ node, instance: machine.id }] : [];
   });
@@ -75,19 +75,19 @@ async function reconcile(p: BalancerParts, targets: readonly Target[], signal: A
   const request = conditionsOf(p.world).targets?.index ?? 0;
   const ids = targets.map(({ instance }) => instance as InstanceId);
   const asked = await ask(loadBalancers.reconcile(balancer, clusterLabels(cluster), ids), signal);
-  if (!asked.ok) return later(conditionOf(asked.error, "load_balancer"));
+  if (!asked.ok) return later(toCondition(asked.error, "load_balancer"));
   const { added, removed } = asked.value;
-  return said(RecordTargets.of(cluster, { request, added, removed }));
+  return withReceipts(RecordTargets.of(cluster, { request, added, removed }));
 }
 
 /** Reads only, unless one of ours is missing or one that was ours is still in. */
-async function look(p: BalancerParts, desired: readonly Target[], signal: AbortSignal): Promise<Outcome> {
+async function syncTargets(p: BalancerParts, desired: readonly Target[], signal: AbortSignal): Promise<Outcome> {
   if (p.loadBalancers === undefined) return nothing;
   const asked = await ask(p.loadBalancers.targets(p.balancer), signal);
-  if (!asked.ok) return later(conditionOf(asked.error, "load_balancer"));
+  if (!asked.ok) return later(toCondition(asked.error, "load_balancer"));
   const there = new Set<string>(asked.value.filter(({ health }) => health !== "draining").map(({ instance }) => instance));
   const wanted = new Set(desired.map(({ instance }) => instance));
-  const ours = [...there].filter((id) => p.world.countBy(instances, "vendorId", id) > 0);
+  const ours = [...there].filter((id) => p.world.countBy(cloudInstances, "vendorId", id) > 0);
   const isAsWanted = [...wanted].every((id) => there.has(id)) && ours.every((id) => wanted.has(id));
   return isAsWanted ? nothing : reconcile(p, desired, signal);
 }

@@ -3,13 +3,13 @@ import type { Area } from "@aether/core/internal/cluster/cloud-instance-conditio
 import type { Call, Observation } from "@aether/core/internal/maintenance/provisioning/plan";
 import { hasOtherPlace, type Places } from "@aether/core/internal/maintenance/provisioning/place";
 import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/internal/contract/provider";
 import { ask, type Asked } from "../../cluster/provider/ask.ts";
-import type { Joins } from "../../cluster/enrolment/joins.ts";
-import { EnrolmentFailed, type Enrol } from "../../cluster/enrolment/provisioner.ts";
+import type { Joins } from "../../cluster/enrollment/joins.ts";
+import { EnrollmentFailed, type EnrollOptions } from "../../cluster/enrollment/provisioner.ts";
 
 export interface ConditionText {
   readonly area: Area;
@@ -32,7 +32,7 @@ export interface Outcome {
 export interface CallParts {
   readonly compute: Pick<CloudProvider["compute"], "ensure" | "get" | "power" | "delete">;
   readonly joins: Pick<Joins, "joinFileOf" | "specOf" | "identityOf">;
-  readonly enrol: (request: Enrol) => Promise<"enrolled" | "already">;
+  readonly enrol: (request: EnrollOptions) => Promise<"enrolled" | "already">;
   /** Whom the new node asks first, as the rows say now. */
   readonly seeds: (node: string) => Parameters<Joins["identityOf"]>[0]["seeds"];
   /** Whether a machine could stand somewhere else, where none was refused since one had room. */
@@ -46,12 +46,12 @@ export interface CallParts {
 export const placesBeside =
   (world: World, places: Places): CallParts["hasOtherPlace"] =>
   (call) =>
-    hasOtherPlace(places, world.get(instances, call.node)?.row, call);
+    hasOtherPlace(places, world.get(cloudInstances, call.node)?.row, call);
 
 type Known = Exclude<Call, { readonly call: "ensure" }>;
 
 /** A try; between two of them there is a look whether the machine is still there. */
-const enrolTryMs = 60_000;
+const enrollTryMs = 60_000;
 const textMax = { code: 256, requestId: 256, message: 1_024, how: 512 };
 
 /** Rejects with the signal's reason when that is aborted. */
@@ -60,9 +60,9 @@ export async function makeCall(p: CallParts, call: Call, signal: AbortSignal): P
     case "ensure":
       return ensure(p, call, signal);
     case "look":
-      return look(p, call, signal);
+      return observeInstance(p, call, signal);
     case "enrol":
-      return enrolNode(p, call, signal);
+      return enrollNode(p, call, signal);
     case "stop":
       return stop(p, call, signal);
     case "delete":
@@ -72,18 +72,18 @@ export async function makeCall(p: CallParts, call: Call, signal: AbortSignal): P
 
 const remove = async (p: CallParts, call: Known, signal: AbortSignal): Promise<Outcome> =>
   onFailure(await ask(p.compute.delete(idOf(call)), signal), call, (end) =>
-    end === "deleted" ? said(RecordGone.of(call.node, { attempt: call.attempt, how: "deleted" })) : sawNothing(call),
+    end === "deleted" ? withReceipts(RecordGone.of(call.node, { attempt: call.attempt, how: "deleted" })) : sawNothing(call),
   );
 
 const idOf = ({ instance }: Known): InstanceId => instance as InstanceId;
 export const nothing: Outcome = { receipts: [], observation: null, again: false, condition: null };
-export const said = (...receipts: readonly Command[]): Outcome => ({ ...nothing, receipts });
+export const withReceipts = (...receipts: readonly Command[]): Outcome => ({ ...nothing, receipts });
 export const later = (condition: ConditionText | null): Outcome => ({ ...nothing, again: true, condition });
 const saw = ({ id, state, address }: Instance): Outcome => ({ ...nothing, observation: { instance: id, state, address } });
 const sawNothing = ({ instance }: Known): Outcome => ({ ...nothing, observation: { instance, state: "absent", address: "" } });
 
 /** A node that is lost to the leader may live all the same: its certificate has ended, or the line between the two is cut. */
-async function look(p: CallParts, call: Extract<Call, { call: "look" }>, signal: AbortSignal): Promise<Outcome> {
+async function observeInstance(p: CallParts, call: Extract<Call, { call: "look" }>, signal: AbortSignal): Promise<Outcome> {
   const asked = await ask(p.compute.get(idOf(call)), signal);
   if (!asked.ok || call.dial !== true || asked.value.state !== "running" || asked.value.address === "")
     return onFailure(asked, call, saw);
@@ -98,7 +98,7 @@ function onFailure<A>(asked: Asked<A>, call: Known, onSuccess: (value: A) => Out
   if (asked.ok) return onSuccess(asked.value);
   const { error } = asked;
   if (error._tag === "NotFound") return error.eventual ? later(null) : sawNothing(call);
-  return later(conditionOf(error));
+  return later(toCondition(error));
 }
 
 async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, signal: AbortSignal): Promise<Outcome> {
@@ -111,10 +111,10 @@ async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, sig
     };
   }
   const { error } = asked;
-  switch (judgeRefusal(error)) {
+  switch (classifyRefusal(error)) {
     case "refused":
       // Limits are often of one region's zone or of a family of sizes; which, no vendor tells in the same way.
-      return said(
+      return withReceipts(
         RefuseInstance.of(call.node, {
           attempt: call.attempt,
           ...words(error),
@@ -122,9 +122,9 @@ async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, sig
         }),
       );
     case "used up":
-      return said(RecordGone.of(call.node, { attempt: call.attempt, how: error.message.slice(0, textMax.how) }));
+      return withReceipts(RecordGone.of(call.node, { attempt: call.attempt, how: error.message.slice(0, textMax.how) }));
     case "open":
-      return later(conditionOf(error));
+      return later(toCondition(error));
   }
 }
 
@@ -132,7 +132,7 @@ async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, sig
  * Whether the vendor has surely made none. Auth may come from the look before the create, and so says nothing about an earlier try: the
  * intent stays open. stale: the attempt's machine has ended, or a later attempt's is there.
  */
-function judgeRefusal(error: CloudError): "refused" | "used up" | "open" {
+function classifyRefusal(error: CloudError): "refused" | "used up" | "open" {
   switch (error._tag) {
     case "Capacity":
     case "Quota":
@@ -161,14 +161,14 @@ async function stop(p: CallParts, call: Known, signal: AbortSignal): Promise<Out
 
 const receiptOfStop = (call: Call) => ({ receipts: [RecordStopped.of(call.node, { attempt: call.attempt })] });
 
-async function enrolNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, signal: AbortSignal): Promise<Outcome> {
+async function enrollNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, signal: AbortSignal): Promise<Outcome> {
   const { node, member, address, instance } = call;
   const identity = p.joins.identityOf({ node, member, advertise: address, seeds: p.seeds(node) });
   try {
-    await p.enrol({ address: p.dialAt(address), joinFile: p.joins.joinFileOf(call), identity, withinMs: enrolTryMs, signal });
-    return said(RecordInstance.of(call.node, { attempt: call.attempt, step: "enrolled", instance }));
+    await p.enrol({ address: p.dialAt(address), joinFile: p.joins.joinFileOf(call), identity, withinMs: enrollTryMs, signal });
+    return withReceipts(RecordInstance.of(call.node, { attempt: call.attempt, step: "enrolled", instance }));
   } catch (error) {
-    if (!(error instanceof EnrolmentFailed)) throw error;
+    if (!(error instanceof EnrollmentFailed)) throw error;
     if (error.fault === "unreachable") return later(null);
     const message = `node ${node}: ${error.message}`.slice(0, textMax.message);
     return later({ area: "instances", tag: "Enrolment", code: error.fault, requestId: "", message });
@@ -176,7 +176,7 @@ async function enrolNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, s
 }
 
 /** Null for what passes by itself. */
-export function conditionOf(error: CloudError, area: Area = "instances"): ConditionText | null {
+export function toCondition(error: CloudError, area: Area = "instances"): ConditionText | null {
   if (error._tag === "Throttled" || error._tag === "Transient" || error._tag === "Deadline") return null;
   if (error._tag === "Conflict" && error.kind === "busy") return null;
   return { area: error._tag === "Auth" ? "credentials" : area, ...words(error) };

@@ -1,15 +1,15 @@
 /** Connects the controller of instances to the cluster's cloud. */
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
-import { machineOf, sizesOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { buildMachineSpec, sizesOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
-import { lookAtAddress } from "../../cluster/client/look-at-address.ts";
+import { probeAddress } from "../../cluster/client/probe-address.ts";
 import type { MemberConfiguration } from "../../cluster/configuration/member-configuration.ts";
-import { makeJoins, type Joins } from "../../cluster/enrolment/joins.ts";
-import { enrol } from "../../cluster/enrolment/provisioner.ts";
+import { makeJoins, type Joins } from "../../cluster/enrollment/joins.ts";
+import { enroll } from "../../cluster/enrollment/provisioner.ts";
 import { openProvider, refusalOf, type Secrets } from "../../cluster/provider/open.ts";
 import { makeBalancer } from "./balancer.ts";
 import { makeCall, placesBeside } from "./calls.ts";
@@ -32,36 +32,39 @@ export async function connectCloud(p: ConnectParts): Promise<CloudConnection | {
   if ("why" in opened) return opened;
   const { provider, settings, secrets, pace, close } = opened;
   try {
-    return { ...cloudOf(p, settings, provider, withJoinVersion(await joinsOf(p, settings, secrets), p.world), pace), close };
+    return {
+      ...createCloud(p, settings, provider, withJoinVersion(await prepareJoins(p, settings, secrets), p.world), pace),
+      close,
+    };
   } catch (error) {
     await close();
     return refusalOf(error);
   }
 }
 
-const joinsOf = (p: ConnectParts, settings: CloudSettings, { clusterSecret, providerEnv }: Secrets): Promise<Joins> => {
+const prepareJoins = (p: ConnectParts, settings: CloudSettings, { clusterSecret, providerEnv }: Secrets): Promise<Joins> => {
   const { cluster } = p.configuration;
   const { raft, history, backup } = p.settings.settings;
   return makeJoins({
     cluster,
     secret: clusterSecret,
     settings,
-    machineOf: (place) => machineOf(settings, place),
+    machineOf: (place) => buildMachineSpec(settings, place),
     daemon: { raft, history, backup: { ...backup, remoteToken: null } },
     files: { backupToken: p.settings.token, providerEnv },
     memberAgents: memberRolesIn(p.machines).agents,
   });
 };
 
-function cloudOf(p: ConnectParts, settings: CloudSettings, provider: CloudProvider, joins: Joins, pace: number): Cloud {
+function createCloud(p: ConnectParts, settings: CloudSettings, provider: CloudProvider, joins: Joins, pace: number): Cloud {
   const { world, dialAt, submit, now } = p;
   const { cluster } = p.configuration;
   const seeds = (node: string) =>
     joinedMembers(world).flatMap(({ name, member, address }) => (name === node ? [] : [{ name, member, address }]));
   const places = { zones: zonesOf(settings), sizes: sizesOf(settings) };
   const hasOtherPlace = placesBeside(world, places);
-  const isAwake = async (address: string) => (await lookAtAddress(address, cluster.id)).is === "member";
-  const parts = { compute: provider.compute, joins, enrol, seeds, dialAt, hasOtherPlace, isAwake };
+  const isAwake = async (address: string) => (await probeAddress(address, cluster.id)).is === "member";
+  const parts = { compute: provider.compute, joins, enrol: enroll, seeds, dialAt, hasOtherPlace, isAwake };
   const balancing = {
     cluster: cluster.name,
     provider: settings.provider,

@@ -16,14 +16,14 @@ import { Runner } from "../../cluster/runner/runner.ts";
 import { ManualStore } from "../../cluster/runner/testing/manual-store.ts";
 import { later } from "./calls.ts";
 import { connectCloud } from "./connect.ts";
-import { instanceController, type CloudConnection, type CloudPort, type CloudRequest } from "./controller.ts";
+import { cloudInstanceController, type CloudConnection, type CloudPort, type CloudRequest } from "./controller.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-fleet-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const settings = { cloud: { provider: "hetzner", region: "fsn1", instance_type: "cx23" } };
 const secret = "a-secret-of-32-bytes-and-of-nobody";
 
-/** The file of a member whose enrolment wrote these; null: it was not enrolled. */
+/** The file of a member whose enrollment wrote these; null: it was not enrolled. */
 function configurationOf(files: NodeFile["fleet"]): NodeFile {
   const pem = "-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n";
   const parsed = parseNodeFile(
@@ -81,7 +81,7 @@ function leader(provider: string, files: NodeFile["fleet"]) {
   const connect = (asked = request) => connectCloud({ ...parts, ...asked });
   const start = async (cloud: CloudPort = { connect, onChange: (changed) => own.onChange(changed) }): Promise<Runner> => {
     const ports = { cluster: { name: "home" }, node: "n1", store, gateway, cloud, timers, clock: timers, log };
-    const runner = new Runner([instanceController(ports)], ports);
+    const runner = new Runner([cloudInstanceController(ports)], ports);
     await timers.advance(0);
     return runner;
   };

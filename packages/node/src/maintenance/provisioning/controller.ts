@@ -5,14 +5,14 @@ import {
   RaiseInstanceCondition,
   ResolveInstanceCondition,
 } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
-import { managesInstances } from "@aether/core/internal/maintenance/provisioning/plan";
-import { conditionsOf, instanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
+import { managesCloudInstances } from "@aether/core/internal/maintenance/provisioning/plan";
+import { conditionsOf, cloudInstanceConditions } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Wakeup } from "@aether/core/internal/kernel/controller";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import type { Log } from "../../base/process/log.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
-import { FleetExecutor, plannedNouns, type Cloud, type ExecutorParts } from "./executor.ts";
+import { ProvisioningExecutor, plannedNouns, type Cloud, type ExecutorParts } from "./executor.ts";
 
 export interface CloudRequest extends Pick<ExecutorParts, "world" | "submit" | "now"> {
   /** The configuration in the cluster's row. */
@@ -30,7 +30,7 @@ export interface CloudPort {
   onChange(changed: () => void): () => void;
 }
 
-export interface InstanceControllerParts {
+export interface CloudInstanceControllerParts {
   readonly cluster: { readonly name: string };
   readonly node: string;
   readonly cloud: CloudPort;
@@ -46,23 +46,23 @@ const caughtUpMs = 2_000;
 /** Until missing credentials are looked for again. */
 const reconnectMs = 60_000;
 
-export const instanceController = (p: InstanceControllerParts): NodeController => ({
+export const cloudInstanceController = (p: CloudInstanceControllerParts): NodeController => ({
   name: "instances",
-  watches: [clusters.name, instanceConditions.name, entrances.name, ...plannedNouns],
+  watches: [clusters.name, cloudInstanceConditions.name, entrances.name, ...plannedNouns],
   // Also the least time between two calls about one node.
   gapMs: 500,
-  start: (context) => new InstanceReconciler(p, context),
+  start: (context) => new CloudInstanceReconciler(p, context),
 });
 
-class InstanceReconciler implements Reconciler {
-  readonly #p: InstanceControllerParts;
+class CloudInstanceReconciler implements Reconciler {
+  readonly #p: CloudInstanceControllerParts;
   readonly #context: ControllerContext;
   readonly #unsubscribe: () => void;
-  #connected: { readonly cloud: CloudConnection; readonly executor: FleetExecutor } | null = null;
+  #connected: { readonly cloud: CloudConnection; readonly executor: ProvisioningExecutor } | null = null;
   #outdated = false;
   #connectAt = 0;
 
-  constructor(p: InstanceControllerParts, context: ControllerContext) {
+  constructor(p: CloudInstanceControllerParts, context: ControllerContext) {
     this.#p = p;
     this.#context = context;
     this.#unsubscribe = p.cloud.onChange(() => {
@@ -73,7 +73,7 @@ class InstanceReconciler implements Reconciler {
 
   async reconcile(wakeup: Wakeup, now: number): Promise<readonly Command[]> {
     const { world, wakeIn } = this.#context;
-    const manages = managesInstances(world);
+    const manages = managesCloudInstances(world);
     if (this.#outdated || !manages) await this.#disconnect();
     if (!manages) return [];
     if (this.#connected === null && now >= this.#connectAt) await this.#connect();
@@ -102,7 +102,10 @@ class InstanceReconciler implements Reconciler {
     if (!isActive()) return cloud.close();
     const caughtUp = async (): Promise<boolean> => typeof (await gateway.barrier(caughtUpMs)) === "number";
     const steadyMs = this.#p.steadyMs?.() ?? 0;
-    this.#connected = { cloud, executor: new FleetExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now, steadyMs }) };
+    this.#connected = {
+      cloud,
+      executor: new ProvisioningExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now, steadyMs }),
+    };
     for (const { area, tag } of conditionsOf(world).troubles)
       if (tag === "Credentials") await submit(ResolveInstanceCondition.of(cluster.name, { area }));
   }

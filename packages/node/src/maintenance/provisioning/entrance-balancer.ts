@@ -1,13 +1,13 @@
 /** Keeps the machines of entrances behind the cloud's load balancers that they name, and leaves others' targets alone. */
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
-import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/delivery/ingress/balancer";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
-import { lookEveryMs, type BalancerParts } from "./balancer.ts";
+import { pollEveryMs, type BalancerParts } from "./balancer.ts";
 import { ask } from "../../cluster/provider/ask.ts";
 import { later, nothing } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
@@ -16,12 +16,12 @@ import type { PeriodicTask } from "./executor.ts";
 type Parts = Omit<BalancerParts, "balancer"> & { readonly membersBalancer: string | null };
 
 export function entranceBalancers(p: Parts): PeriodicTask {
-  let nextLook = 0;
+  let nextPoll = 0;
   return {
     name: "load balancers of entrances",
-    nextAt: () => nextLook,
+    nextAt: () => nextPoll,
     due: () => {
-      const isLook = p.now() >= nextLook;
+      const isLook = p.now() >= nextPoll;
       const open = [...desiredTargets(p.world)].filter(([name, targets]) => {
         const row = p.world.get(balancers, name)?.row;
         return isLook || row?.isDone !== true || !isSameJson(row.targets, targets);
@@ -30,7 +30,7 @@ export function entranceBalancers(p: Parts): PeriodicTask {
       return async (signal) => {
         let isDone = true;
         for (const [name, targets] of open) isDone = (await reconcile(p, name, targets, signal)) && isDone;
-        if (isLook) nextLook = p.now() + lookEveryMs;
+        if (isLook) nextPoll = p.now() + pollEveryMs;
         return isDone ? nothing : later(null);
       };
     },
@@ -45,8 +45,8 @@ function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
   const desired = new Map([...world.all(balancers)].map(({ id }) => [id, new Array<string>()]));
   const lost = new Set<string>();
   for (const { id: node, row } of world.all(entrances)) {
-    const [agent, machine] = [world.get(agents, node)?.row, world.get(instances, node)?.row];
-    const isOnDuty = !row.closing && agent?.duty === "on-duty" && standingOf(agent) === "active";
+    const [agent, machine] = [world.get(agents, node)?.row, world.get(cloudInstances, node)?.row];
+    const isOnDuty = !row.closing && agent?.duty === "on-duty" && agentLifecycle(agent) === "active";
     if (!isOnDuty || machine?.state !== "enrolled" || machine.id === null) continue;
     if (agent.contact === "lost") lost.add(machine.id);
     for (const name of new Set(row.settings.loadBalancers))

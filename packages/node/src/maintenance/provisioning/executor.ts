@@ -7,10 +7,15 @@ import {
   ResolveInstanceCondition,
 } from "@aether/core/internal/cluster/cloud-instance-condition/commands";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { planNodes, type Call, type FleetSettings, type Observation } from "@aether/core/internal/maintenance/provisioning/plan";
+import {
+  planNodes,
+  type Call,
+  type ProvisioningSettings,
+  type Observation,
+} from "@aether/core/internal/maintenance/provisioning/plan";
 import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { WantInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
-import { instances, type InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances, type CloudInstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { agents } from "@aether/core/internal/cluster/agent/state";
@@ -36,11 +41,11 @@ export interface PeriodicTask {
 
 /** All that the executor needs of a cloud. */
 export interface Cloud {
-  readonly settings: FleetSettings;
+  readonly settings: ProvisioningSettings;
   /** Digest of all that the vendor would be asked for. */
-  readonly specDigest: (who: Pick<InstanceRow, "node" | "attempt" | "zone" | "size" | "agent">) => string;
+  readonly specDigest: (who: Pick<CloudInstanceRow, "node" | "attempt" | "zone" | "size" | "agent">) => string;
   /** Of the token in an agent's user data. */
-  readonly agentTokenHash: (who: Pick<InstanceRow, "node" | "attempt">) => string;
+  readonly agentTokenHash: (who: Pick<CloudInstanceRow, "node" | "attempt">) => string;
   readonly call: (call: Call, signal: AbortSignal) => Promise<Outcome>;
   readonly tasks: readonly PeriodicTask[];
 }
@@ -58,7 +63,7 @@ export interface ExecutorParts extends ControllerContext {
 }
 
 /** The nouns whose ids are names of nodes that may have an instance. */
-export const plannedNouns = [members.name, agents.name, instances.name, fences.name, fencings.name];
+export const plannedNouns = [members.name, agents.name, cloudInstances.name, fences.name, fencings.name];
 /** Calls to the vendor at once. */
 export const atOnce = 4;
 const refusedMs = [500, 10_000] as const;
@@ -66,7 +71,7 @@ const againMs = [2_000, 120_000] as const;
 const conditionMs = [60_000, 600_000] as const;
 
 /** A key is the name of a node or of a periodic task. */
-export class FleetExecutor {
+export class ProvisioningExecutor {
   readonly #p: ExecutorParts;
   readonly #leadingSince: number;
   /** By node. */
@@ -149,7 +154,7 @@ export class FleetExecutor {
   /** Replaces the key's queued work. Returns the end of the back-off that holds it back, or Infinity. */
   #offer(key: string, work: Work | null, now: number): number {
     const until = this.#waits.get(key)?.backOff.until ?? now;
-    const queue = this.#p.world.get(instances, key)?.row.agent === undefined ? this.#queued.first : this.#queued.last;
+    const queue = this.#p.world.get(cloudInstances, key)?.row.agent === undefined ? this.#queued.first : this.#queued.last;
     if (work !== null && until <= now && !this.#running.has(key)) queue.set(key, work);
     else queue.delete(key);
     return work !== null && until > now ? until : Infinity;
@@ -192,7 +197,7 @@ export class FleetExecutor {
       const abort = new AbortController();
       const done = this.#run(key, work, abort.signal).finally(() => {
         this.#running.delete(key);
-        if (this.#p.world.get(instances, key) !== undefined) this.#agenda.set(key, 0);
+        if (this.#p.world.get(cloudInstances, key) !== undefined) this.#agenda.set(key, 0);
         this.#p.wake();
         this.#beginQueued();
       });
@@ -216,7 +221,7 @@ export class FleetExecutor {
 
   /** Not made when the rows are others by now than those it was planned on. */
   #callNow(call: Call, signal: AbortSignal): Promise<Outcome> {
-    const row = this.#p.world.get(instances, call.node)?.row;
+    const row = this.#p.world.get(cloudInstances, call.node)?.row;
     const fits = row?.attempt === call.attempt && statesOf[call.call].includes(row.state);
     if (!fits) return Promise.resolve({ receipts: [], observation: null, again: false, condition: null });
     return this.#p.cloud.call(call, signal);
@@ -266,7 +271,7 @@ export class FleetExecutor {
 }
 
 /** In which states of the row a call is made. */
-const statesOf: Readonly<Record<Call["call"], readonly InstanceRow["state"][]>> = {
+const statesOf: Readonly<Record<Call["call"], readonly CloudInstanceRow["state"][]>> = {
   ensure: ["wanted"],
   look: ["accepted", "running", "enrolled"],
   enrol: ["running"],

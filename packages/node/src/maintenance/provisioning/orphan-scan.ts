@@ -1,10 +1,10 @@
 /** Now and then the leader lists what carries the cluster's labels: a machine that no row knows costs money and is nobody's. */
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
-import { instances } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { ask } from "../../cluster/provider/ask.ts";
-import { later, nothing, conditionOf } from "./calls.ts";
+import { later, nothing, toCondition } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
 
 export interface OrphanScanParts {
@@ -28,7 +28,7 @@ export function makeOrphanScan({ cluster, world, compute, now }: OrphanScanParts
   const labels = { ...clusterLabels(cluster.name), [labelKeys.clusterId]: cluster.id };
   const work = async (signal: AbortSignal) => {
     const asked = await ask(compute.list(labels), signal);
-    if (!asked.ok) return later(conditionOf(asked.error));
+    if (!asked.ok) return later(toCondition(asked.error));
     const strays = asked.value.filter((instance) => !isKnown(world, instance));
     const again = strays.filter(({ id }) => before.has(id));
     nextAt = now() + (again.length < strays.length ? confirmMs : orphanScanEveryMs);
@@ -39,7 +39,7 @@ export function makeOrphanScan({ cluster, world, compute, now }: OrphanScanParts
 }
 
 function isKnown(world: World, { id, labels }: Instance): boolean {
-  const row = world.get(instances, labels[labelKeys.node] ?? "")?.row;
+  const row = world.get(cloudInstances, labels[labelKeys.node] ?? "")?.row;
   return row !== undefined && (row.id === id || row.state === "wanted");
 }
 

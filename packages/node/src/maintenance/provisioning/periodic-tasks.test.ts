@@ -5,8 +5,8 @@ import { run } from "@aether/cloud/internal/testing/fault-matrix";
 import type { Labels } from "@aether/cloud/internal/contract/provider";
 import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { describe, expect, it } from "vitest";
-import { makeJoins } from "../../cluster/enrolment/joins.ts";
-import { lookEveryMs, makeBalancer } from "./balancer.ts";
+import { makeJoins } from "../../cluster/enrollment/joins.ts";
+import { pollEveryMs, makeBalancer } from "./balancer.ts";
 import type { SteppedLeader } from "./testing/stepped-leader.ts";
 import { makeOrphanScan, orphanScanEveryMs } from "./orphan-scan.ts";
 import { joinsGiven, cluster, FleetWorld, type Vendor } from "./testing/fleet-world.ts";
@@ -90,7 +90,7 @@ describe("the load balancer", () => {
     const front = fake.balancers.get(balancer);
     if (front === undefined) throw new Error("it was made");
     front.targets = [...front.targets, { type: "server", server: { id: Number(world.rowOf("a1")?.id) }, use_private_ip: false }];
-    await looks(world, executor, 3, lookEveryMs);
+    await looks(world, executor, 3, pollEveryMs);
     expect(behind()).toEqual(ids("n1", "n2", "n3"));
   });
 
@@ -104,7 +104,7 @@ describe("the load balancer", () => {
     if (server === undefined || front === undefined) throw new Error("both were made");
     server.labels = { team: "web" };
     front.targets = [...front.targets.slice(1), { type: "server", server: { id: server.id }, use_private_ip: false }];
-    await looks(world, executor, 3, lookEveryMs);
+    await looks(world, executor, 3, pollEveryMs);
     expect(behind()).toEqual([...ids("n1", "n2", "n3"), instance.id].toSorted());
     expect(intents()).toBe(2);
   });
@@ -119,10 +119,10 @@ describe("the load balancer", () => {
     const [drained = ""] = ids("n3");
     front.targets = [...front.targets, { type: "server", server: { id: Number(drained) }, use_private_ip: false }];
     expect(behind()).toHaveLength(3);
-    await looks(world, executor, 2, lookEveryMs);
+    await looks(world, executor, 2, pollEveryMs);
     expect(behind()).toEqual(ids("n1", "n2"));
     for (const node of ["n1", "n2", "n3"]) world.say({ type: "RecordGone", id: node, attempt: 1, how: "test" });
-    await looks(world, executor, 2, lookEveryMs);
+    await looks(world, executor, 2, pollEveryMs);
     expect(behind()).toHaveLength(2);
   });
 

@@ -5,10 +5,10 @@ import { pollMs, type BootstrapSecrets, type CallAnswer, type Order } from "@aet
 import type { Plan } from "@aether/core/internal/metal/install-protocol/objects";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { Draft } from "@aether/core/internal/metal/machine/draft";
+import { MachineTx } from "@aether/core/internal/metal/machine/transaction";
 import { announceAgain } from "@aether/core/internal/metal/machine/enrollment";
 import { slotsMax } from "@aether/core/internal/metal/machine/limits";
-import { orderOf } from "@aether/core/internal/metal/machine/orders";
+import { nextOrder } from "@aether/core/internal/metal/machine/orders";
 import { machines, type MachineRow } from "@aether/core/internal/metal/machine/state";
 import type { SessionPorts } from "../../cluster/agent-sessions/ports.ts";
 
@@ -38,7 +38,8 @@ export class OrderPolls {
     this.#p = p;
     this.#unwatch = p.store.onApplied((changed) => {
       if (this.#parked.size === 0) return;
-      const ids = changed === null ? [...this.#parked.keys()] : [...changed].flatMap((thing) => machinesOf(p.store.world, thing));
+      const ids =
+        changed === null ? [...this.#parked.keys()] : [...changed].flatMap((thing) => affectedMachines(p.store.world, thing));
       for (const id of ids) this.#parked.get(id)?.(false);
       this.#offerSlots();
     });
@@ -56,8 +57,8 @@ export class OrderPolls {
     for (let isLast = false; ;) {
       const row = store.world.get(machines, poll.id)?.row;
       if (row?.boot?.key !== poll.key) return announceAgain;
-      const d = Draft.toRead(store.world, poll.id, clock.now());
-      const { until = Infinity, ...next } = orderOf(d);
+      const d = MachineTx.toRead(store.world, poll.id, clock.now());
+      const { until = Infinity, ...next } = nextOrder(d);
       // What the controller is about to record is no order yet.
       const isSettled = d.events.length === 0;
       let waitMs = Math.min(end - timers.now(), until - clock.now());
@@ -110,7 +111,7 @@ export class OrderPolls {
 }
 
 /** Whose order a change of this thing may change. */
-function machinesOf(world: World, thing: string): readonly string[] {
+function affectedMachines(world: World, thing: string): readonly string[] {
   const [noun, id = ""] = thing.split("/", 2);
   if (noun === agents.name) return world.by(machines, "node", id).map((machine) => machine.id);
   return noun === machines.name ? [id] : [];

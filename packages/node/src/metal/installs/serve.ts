@@ -6,7 +6,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { machines } from "@aether/core/internal/metal/machine/state";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { SessionPorts } from "../../cluster/agent-sessions/ports.ts";
-import type { InstallDesk } from "./desk.ts";
+import type { InstallHandler } from "./install-handler.ts";
 
 export type ServeInstall = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 export type SendArtifact = (digest: string, request: IncomingMessage, response: ServerResponse) => Promise<void>;
@@ -17,7 +17,7 @@ const idleMs = 15_000;
 const downloadsMax = 2;
 
 export function serveInstalls(
-  desk: InstallDesk,
+  handler: InstallHandler,
   { store, log }: Pick<SessionPorts, "store" | "log">,
   sendArtifact: SendArtifact,
 ): ServeInstall {
@@ -49,18 +49,18 @@ export function serveInstalls(
       return reject("unauthenticated", "the boot's key is missing", "send it as a bearer token of 64 hex digits");
     if (method === "GET" && url.startsWith(installArtifactsPath)) {
       clearTimeout(idle.get(socket));
-      const id = await desk.machineOf(key, true);
+      const id = await handler.machineOf(key, true);
       return typeof id === "string" ? download(id, request, response) : id;
     }
     if (method !== "POST") return reject("invalid", "a call is a POST");
     const call = url.slice(installPath.length);
-    const known = call === "facts" ? await desk.machineOf(key) : "";
+    const known = call === "facts" ? await handler.machineOf(key) : "";
     const body =
       typeof known === "string" ? await readBody(request, call === "facts" ? bodyBytesMax.facts : bodyBytesMax.other) : known;
     if (!("fields" in body)) return body;
     clearTimeout(idle.get(socket));
     const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
-    return desk.answer(call, { key, address, isOpen: () => !socket.destroyed }, body.fields);
+    return handler.answer(call, { key, address, isOpen: () => !socket.destroyed }, body.fields);
   }
 
   const awaitMore = (socket: Socket): void => {

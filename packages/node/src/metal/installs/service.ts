@@ -3,11 +3,11 @@ import { randomBytes } from "node:crypto";
 import { sendArtifact } from "../../workloads/artifacts/serve.ts";
 import type { ArtifactService } from "../../workloads/artifacts/service.ts";
 import type { SessionPorts } from "../../cluster/agent-sessions/ports.ts";
-import { InstallDesk } from "./desk.ts";
+import { InstallHandler } from "./install-handler.ts";
 import { serveInstalls, type ServeInstall } from "./serve.ts";
 
 export function startInstalls(ports: SessionPorts, artifacts: ArtifactService): { readonly serve: ServeInstall; stop(): void } {
-  const desk = new InstallDesk({ ...ports, drawNonce: () => randomBytes(16).toString("hex") });
-  const serve = serveInstalls(desk, ports, (digest, request, response) => sendArtifact(artifacts, digest, request, response));
-  return { serve, stop: () => desk.stop() };
+  const handler = new InstallHandler({ ...ports, drawNonce: () => randomBytes(16).toString("hex") });
+  const serve = serveInstalls(handler, ports, (digest, request, response) => sendArtifact(artifacts, digest, request, response));
+  return { serve, stop: () => handler.stop() };
 }

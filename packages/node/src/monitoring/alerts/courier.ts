@@ -9,7 +9,7 @@ import {
 } from "@aether/core/internal/monitoring/receiver/commands";
 import { clusterOf } from "@aether/core/internal/monitoring/receiver/decide";
 import type { Message } from "@aether/core/internal/monitoring/receiver/events";
-import { standingOf } from "@aether/core/internal/monitoring/receiver/news";
+import { deliveryStatus } from "@aether/core/internal/monitoring/receiver/pending-notifications";
 import { receivers, type ReceiverRow } from "@aether/core/internal/monitoring/receiver/state";
 import type { Target } from "@aether/core/internal/monitoring/receiver/target";
 import { keyOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
@@ -57,7 +57,7 @@ export class Courier {
   readonly #backOff = new BackOff(...retryMs);
   /** The revision and the delivery that these times were found for. */
   #known = { revision: -1, delivered: -1 };
-  #newsAt = Infinity;
+  #nextNotificationAt = Infinity;
   #remindAt = Infinity;
   #beatAt = -Infinity;
   #notBefore = -Infinity;
@@ -87,14 +87,15 @@ export class Courier {
     const isRevised = known.revision !== this.#known.revision;
     const isFresh = isRevised || known.delivered !== this.#known.delivered;
     if (isRevised) this.#backOff.done();
-    if (isFresh) [this.#known, this.#newsAt, this.#remindAt, this.#beatAt] = [known, Infinity, Infinity, -Infinity];
+    if (isFresh) [this.#known, this.#nextNotificationAt, this.#remindAt, this.#beatAt] = [known, Infinity, Infinity, -Infinity];
     const { groupMs, repeatMs } = row.spec;
     // The log's time may be ahead of the clock, so no wait is longer than its whole span.
     const after = (at: number, spanMs: number): number => now + Math.min(spanMs, at + spanMs - clusterNow);
     for (const alert of isFresh || changed === null ? this.#context.world.all(alerts) : changed) {
-      const standing = standingOf(row, alert);
-      if (standing !== null && "at" in standing) this.#newsAt = Math.min(this.#newsAt, after(standing.at, groupMs));
-      else if (standing?.is === "unanswered" && repeatMs > 0)
+      const status = deliveryStatus(row, alert);
+      if (status !== null && "at" in status)
+        this.#nextNotificationAt = Math.min(this.#nextNotificationAt, after(status.at, groupMs));
+      else if (status?.is === "unanswered" && repeatMs > 0)
         this.#remindAt = Math.min(this.#remindAt, after(row.delivered?.at ?? 0, repeatMs));
     }
   }
@@ -119,7 +120,7 @@ export class Courier {
       };
       return { at: this.#beatAt, step };
     }
-    if (pending === null) return { at: Math.min(this.#newsAt, this.#remindAt), step: () => this.#order(now) };
+    if (pending === null) return { at: Math.min(this.#nextNotificationAt, this.#remindAt), step: () => this.#order(now) };
     const isStale = row.fault !== null && clusterNow - pending.message.at > abandonMs;
     const record = ({ arrived, fault }: Outcome) => {
       if (arrived) this.#backOff.done();
@@ -136,7 +137,7 @@ export class Courier {
 
   async #order(now: number): Promise<boolean> {
     const reminder = now >= this.#remindAt;
-    [this.#newsAt, this.#remindAt] = [Infinity, Infinity];
+    [this.#nextNotificationAt, this.#remindAt] = [Infinity, Infinity];
     const answer = await this.#context.submit(OrderNotification.of(this.#name, { reminder }));
     // The times are found anew: there may have been nothing to say after all, or the message may never arrive.
     this.#known = { ...this.#known, delivered: -1 };

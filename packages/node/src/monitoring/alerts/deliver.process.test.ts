@@ -9,7 +9,7 @@ import type { Target } from "@aether/core/internal/monitoring/receiver/target";
 import { message as sample } from "@aether/core/internal/monitoring/receiver/testing/samples";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { deliver } from "./deliver.ts";
-import { signatureOf } from "./requests.ts";
+import { signWebhook } from "./requests.ts";
 import { startHook } from "./testing/hook.ts";
 
 const markup = "<!channel> <a href='x'>é</a> @room *b* & $(touch hit) `touch hit`";
@@ -41,7 +41,7 @@ async function requestsOf(target: Target, sent = message) {
 
 describe("over HTTP", () => {
   it("signs as the example of the Standard Webhooks specification does", () => {
-    const signature = signatureOf(
+    const signature = signWebhook(
       ["whsec", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"].join("_"),
       "msg_p5jXN8AQM9LWM0D4loKWxJek",
       1_614_265_330,

@@ -3,7 +3,7 @@ import { open, OutboundFault } from "@aether/cloud/internal/http/outbound";
 import { BadProxySetting } from "@aether/cloud/internal/http/proxy";
 import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
 import type { Target } from "@aether/core/internal/monitoring/receiver/target";
-import { jsonOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
+import { toJsonPayload, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import { alertCommandTopic, commandMs, runAlertCommand } from "../../agent/monitoring/alert-command.ts";
 import { version } from "../../base/process/version.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
@@ -90,7 +90,7 @@ async function runCommand(
   notification: Notification,
   signal: AbortSignal,
 ): Promise<void> {
-  const order = { program, message: jsonOf(notification) };
+  const order = { program, message: toJsonPayload(notification) };
   if (node === undefined)
     return runAlertCommand(parts.home, order, signal).catch((error: Error) => {
       throw new Error(`on member ${parts.node}: ${error.message}`);

@@ -2,7 +2,7 @@
 import { Socket } from "node:net";
 import { hostname as ownName } from "node:os";
 import type { Target } from "@aether/core/internal/monitoring/receiver/target";
-import { textOf, titleOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
+import { formatBody, formatTitle, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import { createTransport } from "nodemailer";
 import type { Outcome } from "./courier.ts";
 
@@ -48,15 +48,15 @@ export async function sendMail(
     const { rejected } = await transport.sendMail({
       from,
       to: [...to],
-      subject: titleOf(notification.message),
-      text: `${textOf(notification)}\n`,
+      subject: formatTitle(notification.message),
+      text: `${formatBody(notification)}\n`,
       // Mail programs show one of several mails with the same id.
       messageId: `<${notification.key}@${domain}>`,
       headers: { "Auto-Submitted": "auto-generated" },
     });
     return { arrived: true, fault: rejected.length === 0 ? "" : `the mail server refuses ${rejected.map(String).join(", ")}` };
   } catch (error) {
-    return { arrived: false, fault: faultOf(error as SmtpError) };
+    return { arrived: false, fault: explainSmtpError(error as SmtpError) };
   } finally {
     socket.destroy();
   }
@@ -64,7 +64,7 @@ export async function sendMail(
 
 type SmtpError = NodeJS.ErrnoException & { readonly responseCode?: number };
 
-function faultOf({ code = "no code", responseCode, message }: SmtpError): string {
+function explainSmtpError({ code = "no code", responseCode, message }: SmtpError): string {
   if (responseCode === undefined && /certificate/i.test(message))
     return "the mail server's certificate is not trusted; for an authority of your own give --ca";
   if (message.includes("ECONNREFUSED")) return "the mail server refuses the connection";

@@ -6,7 +6,7 @@ import { receiver } from "@aether/core/internal/monitoring/receiver/receiver";
 import { receivers } from "@aether/core/internal/monitoring/receiver/state";
 import type { ReceiverSpec } from "@aether/core/internal/monitoring/receiver/target";
 import { spec } from "@aether/core/internal/monitoring/receiver/testing/samples";
-import { textOf, titleOf, type Notification } from "@aether/core/internal/monitoring/receiver/text";
+import { formatBody, formatTitle, type Notification } from "@aether/core/internal/monitoring/receiver/text";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";
 import { expect, it } from "vitest";
@@ -49,7 +49,7 @@ class Stage extends AlertBench {
         await new Promise(setImmediate);
       }
     }
-    return this.attempts.slice(before).map(({ message }) => titleOf(message).replace("[home] ", ""));
+    return this.attempts.slice(before).map(({ message }) => formatTitle(message).replace("[home] ", ""));
   }
 
   #elect(): Reconciler {
@@ -78,7 +78,7 @@ it("a rack that is lost within some seconds is one message, and its return anoth
   stage.lose(...rack.slice(5));
   stage.changeLeader();
   expect(await stage.during(20_000)).toEqual(["WARNING: node r10 is lost (and 39 more)"]);
-  expect(textOf(stage.attempts[0]!)).toMatch(
+  expect(formatBody(stage.attempts[0]!)).toMatch(
     /^WARNING node-lost, 40: r10, .* r29 and 20 more\n- node r10 is lost\n.*aether node show r10\n[^]*ack node-lost$/,
   );
   stage.bringBack(...rack);

@@ -6,9 +6,9 @@ import {
   cut,
   groupText,
   groupTitle,
-  jsonOf,
-  textOf,
-  titleOf,
+  toJsonPayload,
+  formatBody,
+  formatTitle,
   type Notification,
 } from "@aether/core/internal/monitoring/receiver/text";
 
@@ -41,7 +41,7 @@ export function requestsFor(target: HttpTarget, notification: Notification, now:
       const path = `/_matrix/client/v3/rooms/${encodeURIComponent(target.room)}/send/m.room.message/${notification.key}`;
       const content = {
         msgtype: "m.text",
-        body: `${titleOf(notification.message)}\n\n${textOf(notification)}`,
+        body: `${formatTitle(notification.message)}\n\n${formatBody(notification)}`,
         "m.mentions": {},
       };
       return [json(target.url.replace(/\/+$/, "") + path, content, { authorization: `Bearer ${target.token}` }, "PUT")];
@@ -56,7 +56,7 @@ export function requestsFor(target: HttpTarget, notification: Notification, now:
 }
 
 /** As standardwebhooks.com has it. A secret without their prefix is used as it is. */
-export function signatureOf(secret: string, id: string, seconds: number, body: string): string {
+export function signWebhook(secret: string, id: string, seconds: number, body: string): string {
   const key = secret.startsWith("whsec_") ? Buffer.from(secret.slice("whsec_".length), "base64") : secret;
   return `v1,${createHmac("sha256", key).update(`${id}.${seconds}.${body}`).digest("base64")}`;
 }
@@ -66,13 +66,13 @@ function webhook(
   notification: Notification,
   now: number,
 ): OutgoingRequest {
-  const [request, { key }, seconds] = [json(url, jsonOf(notification)), notification, Math.floor(now / 1_000)];
+  const [request, { key }, seconds] = [json(url, toJsonPayload(notification)), notification, Math.floor(now / 1_000)];
   const headers = {
     ...request.headers,
     "idempotency-key": key,
     "webhook-id": key,
     "webhook-timestamp": String(seconds),
-    ...(secret !== undefined && { "webhook-signature": signatureOf(secret, key, seconds, request.body) }),
+    ...(secret !== undefined && { "webhook-signature": signWebhook(secret, key, seconds, request.body) }),
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
   };
   return { ...request, headers };
@@ -83,7 +83,7 @@ const slackCharsMax = 4_000;
 
 /** In `text` only these three characters begin a link or a mention, once `mrkdwn` is off (docs.slack.dev, "Formatting message text"). */
 function slack(notification: Notification) {
-  const text = cut(`${titleOf(notification.message)}\n\n${textOf(notification)}`, slackCharsMax)
+  const text = cut(`${formatTitle(notification.message)}\n\n${formatBody(notification)}`, slackCharsMax)
     .replaceAll("&", "&amp;")
     .replaceAll("<", "&lt;")
     .replaceAll(">", "&gt;");
@@ -100,7 +100,7 @@ function pagerDuty(notification: Notification): readonly object[] {
     client: "Aether",
     payload: { summary, source, severity, class: rule, custom_details: { text } },
   });
-  if (message.groups.length === 0) return [trigger(key, "test", titleOf(message), "info", textOf(notification))];
+  if (message.groups.length === 0) return [trigger(key, "test", formatTitle(message), "info", formatBody(notification))];
   return message.groups.flatMap((group): readonly object[] => {
     const earlier = incidentsOf(incidents, group.rule);
     const resolves = earlier.map((opener) => ({ event_action: "resolve", dedup_key: `${opener}/${group.rule}` }));

@@ -6,15 +6,15 @@ import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { CourierPorts } from "./courier.ts";
 import type { DeliveryParts } from "./deliver.ts";
-import { judgeControllers } from "./judge-controllers.ts";
+import { evaluatorControllers } from "./evaluator-controllers.ts";
 import { notifierController } from "./notifier.ts";
-import type { PeerSight } from "./peer-sight.ts";
+import type { PeerObserver } from "./peer-observer.ts";
 
 export interface AlertParts extends Pick<CourierPorts, "gateway"> {
   readonly node: { readonly name: string };
   readonly dataDir: string;
   readonly samples: SampleFeed;
-  readonly sight: PeerSight;
+  readonly sight: PeerObserver;
   readonly secrets: { lookUp(reference: string, purpose: "alert"): Promise<string> };
   readonly agents: { ask: DeliveryParts["askAgents"] };
 }
@@ -36,7 +36,7 @@ export function alertControllers({
     askAgents: (question) => agents.ask(question),
   };
   return [
-    ...judgeControllers({ registry, timers: systemClock, samples, onReports: sight.onReports }),
+    ...evaluatorControllers({ registry, timers: systemClock, samples, onReports: sight.onReports }),
     notifierController({
       gateway,
       timers: systemClock,

@@ -1,8 +1,8 @@
 import { verdictRoutes } from "@aether/core/internal/monitoring/health/routes";
-import { verdictOf, type MemberSight } from "@aether/core/internal/monitoring/health/verdict";
+import { evaluateHealth, type MemberObservation } from "@aether/core/internal/monitoring/health/verdict";
 import type { EventStore } from "@aether/store/internal/types";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 
-export const verdictHandlers: readonly Handler<{ readonly store: EventStore; readonly sight: { now(): MemberSight } }>[] = [
-  handle(verdictRoutes.routes.get, ({ store, sight }) => verdictOf(store.world, store.applied, sight.now())),
+export const verdictHandlers: readonly Handler<{ readonly store: EventStore; readonly sight: { now(): MemberObservation } }>[] = [
+  handle(verdictRoutes.routes.get, ({ store, sight }) => evaluateHealth(store.world, store.applied, sight.now())),
 ];

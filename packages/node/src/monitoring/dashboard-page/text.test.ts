@@ -7,14 +7,14 @@ import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { merged } from "../../../page/text/merge.ts";
-import { hashOf, parsePlace, placeOfThing } from "../../../page/text/place.ts";
-import { isRoutine, sentenceOf, withoutRepeats, type LogEvent } from "../../../page/text/sentences.ts";
-import { verbsOf } from "../../../page/text/steering.ts";
+import { formatHash, parsePlace, placeOfThing } from "../../../page/text/place.ts";
+import { isRoutine, describeEvent, withoutRepeats, type LogEvent } from "../../../page/text/sentences.ts";
+import { allowedVerbs } from "../../../page/text/steering.ts";
 import { shapes, toneOf, worstFirst } from "../../../page/text/tones.ts";
 import { hintText, shellWord } from "../../../page/text/words.ts";
 
 const said = (event: LogEvent): string => {
-  const { before, name, after } = sentenceOf(event);
+  const { before, name, after } = describeEvent(event);
   return [before, name, after].filter(Boolean).join(" ");
 };
 
@@ -47,7 +47,7 @@ describe("sentences", () => {
     for (const [type, { noun }] of eventCatalog) {
       const event = { type, id: "x" };
       expect(said(event), type).not.toMatch(/undefined|\[object| $/);
-      const { thing } = sentenceOf(event);
+      const { thing } = describeEvent(event);
       if (thing === null || /^(LeaderElected|NodeReboot)/.test(type)) continue;
       // Its own view, or a search for its name.
       const search = { view: "log", id: "", query: { q: "x" } };
@@ -62,7 +62,7 @@ it("one ordered restart is one line, and no warning", () => {
   });
   const ordered = () => report("restarting", "a restart was ordered");
   const lines = withoutRepeats([report("running"), ordered(), ordered(), ordered(), report("running")]);
-  expect(lines.map(({ event }) => sentenceOf(event).tone)).toEqual(["good", "busy", "good"]);
+  expect(lines.map(({ event }) => describeEvent(event).tone)).toEqual(["good", "busy", "good"]);
 });
 
 it("the first screen leaves out the steps of a message or a switch, and not their failures", () => {
@@ -87,7 +87,7 @@ describe("addresses", () => {
     const text = fc.string({ unit: "grapheme" });
     const roundTrip = fc.property(text, text, fc.option(fc.nat()), (id, q, at) => {
       const place = { view: "nodes", id, at, query: { q } };
-      expect(parsePlace(hashOf(place))).toEqual(place);
+      expect(parsePlace(formatHash(place))).toEqual(place);
     });
     fc.assert(roundTrip, { seed: 19 });
   });
@@ -130,7 +130,7 @@ it("a deployment's buttons are legal transitions, and Roll back is there wheneve
   } as const;
   for (const state of states.filter((each) => each !== "queued"))
     for (const waitsFor of state === "waiting" ? waitReasons : [null]) {
-      const verbs = verbsOf({ state, waitsFor, split: 500 });
+      const verbs = allowedVerbs({ state, waitsFor, split: 500 });
       expect(verbs.filter((verb) => !allows(state, triggers[verb]))).toEqual([]);
       expect(verbs.includes("rollback"), state).toBe(allows(state, "rollback-requested"));
     }

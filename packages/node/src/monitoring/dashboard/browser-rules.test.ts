@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { browserRefusal, tokenOf } from "./browser-rules.ts";
+import { browserRefusal, readToken } from "./browser-rules.ts";
 
 const admits = (host: string | undefined, origin?: string, scheme: "http" | "https" = "http"): boolean =>
   browserRefusal({ host, origin }, { scheme, origins: () => ["http://127.0.0.1:15002"] }) === null;
@@ -38,6 +38,6 @@ describe("a browser's request", () => {
       { "sec-websocket-protocol": "bearer.t" },
       { cookie: "t" },
     ];
-    expect(headers.map(tokenOf)).toEqual(["t", "t", "", ""]);
+    expect(headers.map(readToken)).toEqual(["t", "t", "", ""]);
   });
 });

@@ -58,7 +58,7 @@ export const pagePolicy = (origins: readonly string[]): string =>
   ].join("; ");
 
 /** Browsers cannot give a websocket any other header than its subprotocols. "" when there is no token. */
-export function tokenOf({ authorization = "", "sec-websocket-protocol": offered = "" }: IncomingHttpHeaders): string {
+export function readToken({ authorization = "", "sec-websocket-protocol": offered = "" }: IncomingHttpHeaders): string {
   const [first, second = ""] = offered.split(",").map((word) => word.trim());
   // The answer repeats the first subprotocol, which therefore must not be the token.
   if (first === socketProtocol && second.startsWith("bearer.")) return second.slice("bearer.".length);

@@ -47,7 +47,7 @@ const signedOut = reject(
 const behind = reject("not_ready", "this member does not know the session yet", "ask again, or ask another member");
 
 const drawSecret = (): string => randomBytes(32).toString("base64url");
-const hashOf = (secret: string): string => hash("sha256", secret, "hex");
+const hashSecret = (secret: string): string => hash("sha256", secret, "hex");
 
 export class Sessions {
   readonly #p: SessionParts;
@@ -67,7 +67,7 @@ export class Sessions {
     if (!this.#limits.admits(person.name, performance.now()))
       return reject("too_many", "too many links were asked for", "wait a minute");
     const [id, secret] = [randomBytes(6).toString("hex"), drawSecret()];
-    const written = await this.#submit(CreateDashboardLink.of(id, { ...person, role, ttlMs, direct, hash: hashOf(secret) }));
+    const written = await this.#submit(CreateDashboardLink.of(id, { ...person, role, ttlMs, direct, hash: hashSecret(secret) }));
     if ("rejected" in written) return written;
     await this.#catchUp(written.index);
     const { until } = written.answer as { readonly until: number };
@@ -79,7 +79,9 @@ export class Sessions {
     const link = await this.#find(code, "link");
     if ("rejected" in link) return link === signedOut ? linkRefusal : link;
     const secret = drawSecret();
-    const written = await this.#submit(OpenDashboardSession.of(link.id, { linkHash: link.row.hash, hash: hashOf(secret), from }));
+    const written = await this.#submit(
+      OpenDashboardSession.of(link.id, { linkHash: link.row.hash, hash: hashSecret(secret), from }),
+    );
     if ("rejected" in written) return written;
     return {
       token: `${link.id}.${written.index}.${secret}`,
@@ -93,12 +95,12 @@ export class Sessions {
 
   /** Whether a session that was authenticated before still holds. */
   holds({ id, row }: Session): boolean {
-    return !("rejected" in this.#judge(id, row.hash, "session"));
+    return !("rejected" in this.#verifySession(id, row.hash, "session"));
   }
 
   /** Of a link too. A row stays until its time is over, also when its person has lost access. */
   isLive(stored: Session): boolean {
-    return !("rejected" in this.#judge(stored.id, stored.row.hash, stored.row.state));
+    return !("rejected" in this.#verifySession(stored.id, stored.row.hash, stored.row.state));
   }
 
   async signOut({ id }: Session): Promise<Rejection | null> {
@@ -111,11 +113,11 @@ export class Sessions {
   async #find(credential: string, state: DashboardRow["state"]): Promise<Session | Rejection> {
     const [, id, index, secret = ""] = credentialPattern.exec(credential) ?? [];
     if (id === undefined) return signedOut;
-    return (await this.#catchUp(Number(index))) ? this.#judge(id, hashOf(secret), state) : behind;
+    return (await this.#catchUp(Number(index))) ? this.#verifySession(id, hashSecret(secret), state) : behind;
   }
 
   /** The hash is public, so comparing it need not take constant time. */
-  #judge(id: string, secretHash: string, state: DashboardRow["state"]): Session | Rejection {
+  #verifySession(id: string, secretHash: string, state: DashboardRow["state"]): Session | Rejection {
     const { store, clock, refusalOf } = this.#p;
     const stored = store.world.get(dashboards, id);
     if (stored?.row.state !== state || stored.row.hash !== secretHash || !isValid(store.world, stored, clock())) return signedOut;

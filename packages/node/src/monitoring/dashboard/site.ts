@@ -6,7 +6,15 @@ import type { DashboardRow } from "@aether/core/internal/identity/dashboard-logi
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
 import { admitCaller, type Call, type HttpsServerOptions } from "../../cluster/server/https-server.ts";
-import { browserRefusal, corsHeaders, guardHeaders, pagePolicy, preflightHeaders, tokenOf, type Entry } from "./browser-rules.ts";
+import {
+  browserRefusal,
+  corsHeaders,
+  guardHeaders,
+  pagePolicy,
+  preflightHeaders,
+  readToken,
+  type Entry,
+} from "./browser-rules.ts";
 import { sessionRoutes } from "./session-routes.ts";
 import type { Session, Sessions } from "./sessions.ts";
 
@@ -62,7 +70,7 @@ export class Site {
     const [path = ""] = (req.url ?? "").split("?");
     if (path === sessionPath && req.method === "POST") return this.#signIn(req, res, entry);
     if (path !== sessionPath && !path.startsWith("/v1/")) return this.#sendFile(path, req, res, entry);
-    const session = await this.#p.sessions.authenticate(tokenOf(req.headers));
+    const session = await this.#p.sessions.authenticate(readToken(req.headers));
     if ("rejected" in session) return session;
     if (path === sessionPath) {
       if (req.method === "DELETE") return (await this.#p.sessions.signOut(session)) ?? sendJson(res, {});
@@ -76,7 +84,7 @@ export class Site {
   }
 
   async #upgrade(req: IncomingMessage, socket: Duplex, head: Buffer, entry: Entry): Promise<Rejection | void> {
-    const session = browserRefusal(req.headers, entry) ?? (await this.#p.sessions.authenticate(tokenOf(req.headers)));
+    const session = browserRefusal(req.headers, entry) ?? (await this.#p.sessions.authenticate(readToken(req.headers)));
     const call = "rejected" in session ? session : this.#admit(req, socket, session);
     if (call === null || "rejected" in call) return call ?? undefined;
     this.#p.onUpgrade(req, socket, head, call);

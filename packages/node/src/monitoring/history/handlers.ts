@@ -15,7 +15,7 @@ import type { Past, PastWorld } from "./past.ts";
 const readsWorld = ({ read, list }: Route): boolean => read !== undefined || list !== undefined;
 
 /** Null for a request about the present. */
-export async function pastOf(past: Past, { req, res, call }: RawRequest): Promise<PastWorld | Rejection | null> {
+export async function loadPastWorld(past: Past, { req, res, call }: RawRequest): Promise<PastWorld | Rejection | null> {
   const index = wholeNumber(call.url.searchParams, "at", 0, Number.MAX_SAFE_INTEGER);
   if (typeof index !== "number") return index;
   // A tenant's name may have been another's then.
@@ -32,7 +32,7 @@ export const alsoInThePast = (handlers: readonly Handler<WorldParts>[]): Handler
     serve: (parts, request: RawRequest) => {
       const serve = (then: WorldParts): unknown => handler.serve(then, request as never);
       if (!request.call.url.searchParams.has("at")) return serve(parts);
-      return pastOf(parts.past, request).then((then) =>
+      return loadPastWorld(parts.past, request).then((then) =>
         then === null ? serve(parts) : "rejected" in then ? then : serve(partsAt(parts, then)),
       );
     },

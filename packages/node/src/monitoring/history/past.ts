@@ -11,7 +11,7 @@ import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import type { Log } from "../../base/process/log.ts";
 import { baseLimits, Bases } from "./bases.ts";
-import { firstAfter, timeOf } from "./times.ts";
+import { firstAfter, readEntryTime } from "./times.ts";
 
 export interface PastParts {
   readonly store: Pick<EventStore, "world" | "applied" | "entries" | "stats" | "freeze">;
@@ -65,15 +65,15 @@ export class Past {
   async moments(query: { readonly time?: number; readonly index?: number }): Promise<Moments | Rejection> {
     const { store } = this.#p;
     const oldest = await this.#oldest();
-    const momentOf = async (index: number): Promise<Moment> => ({
+    const readMoment = async (index: number): Promise<Moment> => ({
       index,
-      at: Math.max(oldest.at, (await timeOf(store, index)) ?? 0),
+      at: Math.max(oldest.at, (await readEntryTime(store, index)) ?? 0),
     });
-    const newest = await momentOf(store.applied);
+    const newest = await readMoment(store.applied);
     if (query.time === undefined && query.index === undefined) return { oldest, newest };
     if ((query.time ?? oldest.at) < oldest.at) return beyondHorizon(oldest);
     const index = query.index ?? (await firstAfter(store, query.time ?? 0, oldest.index + 1, newest.index)) - 1;
-    return this.#rangeRefusal(index, oldest) ?? { oldest, newest, found: await momentOf(index) };
+    return this.#rangeRefusal(index, oldest) ?? { oldest, newest, found: await readMoment(index) };
   }
 
   /** `isWanted` turns false when nobody waits for it any more. `hold` gets what to call when the world is no longer read. */
@@ -124,7 +124,7 @@ export class Past {
     const [start] = this.#starts();
     if (start !== undefined && start.index > 0) return { index: start.index, at: start.at };
     const index = start === undefined ? store.applied : Math.min(store.applied, await firstAfter(store, 0, 1, store.applied));
-    return { index, at: (await timeOf(store, index)) ?? 0 };
+    return { index, at: (await readEntryTime(store, index)) ?? 0 };
   }
 
   #rangeRefusal(index: number, oldest: Moment): Rejection | null {

@@ -4,7 +4,7 @@ import type { EventStore } from "@aether/store/internal/types";
 type Entries = Pick<EventStore, "entries">;
 
 /** Null for an entry that is not held. */
-export async function timeOf(store: Entries, index: number): Promise<number | null> {
+export async function readEntryTime(store: Entries, index: number): Promise<number | null> {
   const page = await store.entries(index, 1);
   return "compacted" in page ? null : (page.entries[0]?.at ?? null);
 }
@@ -14,7 +14,7 @@ export async function firstAfter(store: Entries, time: number, low: number, high
   let [from, to] = [Math.max(1, low), high + 1];
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
-    if (((await timeOf(store, middle)) ?? -1) > time) to = middle;
+    if (((await readEntryTime(store, middle)) ?? -1) > time) to = middle;
     else from = middle + 1;
   }
   return from;

@@ -1,13 +1,13 @@
 /** Handlers of the overview, its stream, and the search in the log. */
 import type { ServerResponse } from "node:http";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { FleetView } from "@aether/core/internal/monitoring/overview/fleet-view";
+import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
 import { overviewRoutes } from "@aether/core/internal/monitoring/overview/routes";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { OperationDeps } from "../../cluster/gateway/operations.ts";
 import { wholeNumber } from "../../base/http/events-feed.ts";
-import { pastOf } from "../history/handlers.ts";
+import { loadPastWorld } from "../history/handlers.ts";
 import type { Past, PastWorld } from "../history/past.ts";
 import { handle, handleRaw, type Handler } from "../../cluster/server/handler.ts";
 import { liveLimits, type LiveOverview } from "./live.ts";
@@ -25,9 +25,9 @@ export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
   let searches = 0;
   return [
     handleRaw(routes.get, async (d, request) => {
-      const then = await pastOf(d.past, request);
+      const then = await loadPastWorld(d.past, request);
       if (then !== null && "rejected" in then) return then;
-      const body = then === null ? await d.overview.read() : JSON.stringify(await overviewOf(d, then));
+      const body = then === null ? await d.overview.read() : JSON.stringify(await buildOverview(d, then));
       request.res.setHeader("content-type", "application/json").end(body);
       return undefined;
     }),
@@ -51,8 +51,8 @@ function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchPar
   else overview.follow(res, after);
 }
 
-async function overviewOf({ store, node }: OverviewHandlerParts, { world, index, at }: PastWorld): Promise<Overview> {
-  const view = new FleetView(world);
+async function buildOverview({ store, node }: OverviewHandlerParts, { world, index, at }: PastWorld): Promise<Overview> {
+  const view = new OverviewBuilder(world);
   await readTurns.run(view.update(null, []));
   const parts = view.parts({ member: node, index, sight: undefined });
   return { index, now: at, ...parts, nodes: view.nodes, entries: await newestEntries(store, 0, index) };

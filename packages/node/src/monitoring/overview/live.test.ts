@@ -6,7 +6,7 @@ import { said } from "@aether/core/internal/monitoring/alert/testing/samples";
 import { DeploymentAdvanced } from "@aether/core/internal/delivery/deployment/events";
 import { samples as deploymentEvents } from "@aether/core/internal/delivery/deployment/testing/samples";
 import { samples as fenceEvents } from "@aether/core/internal/fencing/fence/testing/samples";
-import type { MemberSight } from "@aether/core/internal/monitoring/health/verdict";
+import type { MemberObservation } from "@aether/core/internal/monitoring/health/verdict";
 import type { Overview, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
 import { samples as machineEvents } from "@aether/core/internal/metal/machine/testing/samples";
 import { PoolSet } from "@aether/core/internal/workloads/pool/events";
@@ -19,7 +19,7 @@ import { MemoryLog } from "./testing/memory-log.ts";
 
 let log: MemoryLog;
 let live: LiveOverview;
-let sight: MemberSight;
+let sight: MemberObservation;
 
 const until = (check: () => void) => vi.waitFor(check, { timeout: 10_000, interval: 5 });
 const joined = (name: string, rack = "r1") => [

@@ -1,7 +1,7 @@
 /** The overview of the present. All readers of a member share one, which is kept only while somebody looks. */
 import type { Writable } from "node:stream";
-import type { MemberSight } from "@aether/core/internal/monitoring/health/verdict";
-import { FleetView } from "@aether/core/internal/monitoring/overview/fleet-view";
+import type { MemberObservation } from "@aether/core/internal/monitoring/health/verdict";
+import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
 import {
   heartbeatMs,
   type BriefEntry,
@@ -15,7 +15,7 @@ import { newestEntries, type LogSource } from "./search.ts";
 
 export interface LiveParts {
   readonly store: LogSource & Pick<EventStore, "world" | "onApplied">;
-  readonly sight: () => MemberSight;
+  readonly sight: () => MemberObservation;
   /** Cluster time. */
   readonly clock: () => number;
   readonly onError: (error: unknown) => void;
@@ -48,14 +48,14 @@ export class LiveOverview {
   readonly #p: LiveParts;
   readonly #limits: typeof liveLimits;
   readonly #readers = new Map<Writable, Reader>();
-  #run: { readonly view: FleetView; readonly stop: () => void } | null = null;
+  #run: { readonly view: OverviewBuilder; readonly stop: () => void } | null = null;
   #state: State | null = null;
   /** The nodes as JSON, made when the first reader needs them. */
   #nodesJson: Buffer | null = null;
   /** Null: all things. */
   #changed: Set<string> | null = null;
   #refreshing: Promise<void> | null = null;
-  #sight = "";
+  #observation = "";
   #usedAt = 0;
   #sentAt = 0;
 
@@ -79,7 +79,7 @@ export class LiveOverview {
   follow(out: Writable, after: number): void {
     this.#readers.set(out, { after, behindSince: performance.now() });
     out.once("close", () => this.#readers.delete(out));
-    this.#refreshAside();
+    this.#refreshInBackground();
   }
 
   stop(): void {
@@ -88,25 +88,25 @@ export class LiveOverview {
     [this.#run, this.#state, this.#nodesJson, this.#changed] = [null, null, null, null];
   }
 
-  #start(): FleetView {
+  #start(): OverviewBuilder {
     const { store } = this.#p;
     const unsubscribe = store.onApplied((changed) => {
       if (changed === null || (this.#changed?.size ?? 0) + changed.size > changedMax) this.#changed = null;
       else if (this.#changed !== null) for (const thing of changed) this.#changed.add(thing);
     });
     const timer = setInterval(() => {
-      if (this.#readers.size > 0) this.#refreshAside();
+      if (this.#readers.size > 0) this.#refreshInBackground();
       else if (this.#refreshing === null && performance.now() - this.#usedAt > this.#limits.idleMs) this.stop();
     }, this.#limits.gapMs).unref();
     const stop = (): void => {
       unsubscribe();
       clearInterval(timer);
     };
-    this.#run = { view: new FleetView(store.world), stop };
+    this.#run = { view: new OverviewBuilder(store.world), stop };
     return this.#run.view;
   }
 
-  #refreshAside(): void {
+  #refreshInBackground(): void {
     this.#refresh().catch(this.#p.onError);
   }
 
@@ -121,13 +121,13 @@ export class LiveOverview {
       .finally(() => (this.#refreshing = null)));
   }
 
-  async #step(view: FleetView): Promise<void> {
+  async #step(view: OverviewBuilder): Promise<void> {
     const { store } = this.#p;
     const [before, changed, index, sight] = [this.#state, this.#changed, store.applied, this.#p.sight()];
     this.#changed = new Set();
-    const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(sight) === this.#sight;
+    const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(sight) === this.#observation;
     if (isQuiet) return this.#send({}, index);
-    this.#sight = JSON.stringify(sight);
+    this.#observation = JSON.stringify(sight);
     const { nodes, removedNodes } = await readTurns.run(view.update(changed, sight.unheard));
     const entries = await newestEntries(store, before?.index ?? 0, index);
     if (this.#run?.view !== view) return;

@@ -37,13 +37,13 @@ export async function searchLog(store: LogSource, registry: Registry, query: Sea
   const from = query.since === undefined ? first : await firstAfter(store, query.since - 1, first, index);
   const end = query.until === undefined ? index + 1 : await firstAfter(store, query.until, first, index);
   const range = { from: Math.max(from, (query.after ?? 0) + 1), before: Math.min(end, query.before ?? end) };
-  return { index, first, ...(await scan(store, range, filterOf(registry, query), query.limit ?? newestMax, pagesMax.search)) };
+  return { index, first, ...(await scan(store, range, buildFilter(registry, query), query.limit ?? newestMax, pagesMax.search)) };
 }
 
 /** Oldest first, of those after one index up to another. */
 export async function newestEntries(store: LogSource, after: number, upTo: number): Promise<readonly BriefEntry[]> {
-  const isNews: Filter = ({ events }) => (events.some(({ type }) => type !== "CheckpointRecorded") ? events : null);
-  const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, isNews, newestMax, pagesMax.newest);
+  const isNoteworthy: Filter = ({ events }) => (events.some(({ type }) => type !== "CheckpointRecorded") ? events : null);
+  const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, isNoteworthy, newestMax, pagesMax.newest);
   return entries.toReversed();
 }
 
@@ -61,7 +61,7 @@ async function scan(store: LogSource, range: Record<"from" | "before", number>, 
       for (const entry of page.entries) {
         if (readTurns.due) await readTurns.next();
         const events = filter(entry);
-        if (events !== null) found.push(briefOf(entry, events));
+        if (events !== null) found.push(toBriefEntry(entry, events));
       }
       next = page.next;
     }
@@ -71,7 +71,7 @@ async function scan(store: LogSource, range: Record<"from" | "before", number>, 
   return { entries, next: before > from() ? before : null };
 }
 
-function filterOf(registry: Registry, { q = "", noun = "", actor = "", for: wanted = "" }: SearchQuery): Filter {
+function buildFilter(registry: Registry, { q = "", noun = "", actor = "", for: wanted = "" }: SearchQuery): Filter {
   const words = folded(q).split(/\s+/).filter(Boolean);
   const things = new Set(wanted.split(",").filter(Boolean));
   const patterns = [...things].filter((thing) => thing.includes("*"));
@@ -93,7 +93,7 @@ function filterOf(registry: Registry, { q = "", noun = "", actor = "", for: want
 
 const folded = (text: string): string => text.normalize().toLowerCase();
 
-const briefOf = ({ index, at, actor, cause }: RecordedEntry, events: readonly DomainEvent[]): BriefEntry => ({
+const toBriefEntry = ({ index, at, actor, cause }: RecordedEntry, events: readonly DomainEvent[]): BriefEntry => ({
   index,
   at,
   actor: `${actor.role}:${actor.name}`,

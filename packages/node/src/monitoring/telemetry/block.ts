@@ -67,7 +67,7 @@ export class Block {
 
   /** `label` is the file's name. The header's CRC covers it, so a file is of no use under another. The next call overwrites the result. */
   encode(label: string): Buffer {
-    const buckets = (this.#buckets ??= bucketsOf(this.names));
+    const buckets = (this.#buckets ??= groupIntoBuckets(this.names));
     const rowBytes = 2 * this.#rowWidth;
     const bytes = buckets.reduce((sum, { text }) => sum + text.length, headerBytes + this.names.length * rowBytes);
     const file = this.#file.length === bytes ? this.#file : (this.#file = Buffer.alloc(bytes));
@@ -90,7 +90,7 @@ export class Block {
   static decode(bytes: Buffer, label: string, steps: number): Block {
     const block = new Block(steps);
     for (let at = 0; isHeader(bytes, label) && at < bucketCount; at++) {
-      const place = placeOf(bytes, at);
+      const place = locateBucket(bytes, at);
       for (const [name, codes] of rowsIn(bytes.subarray(place.start, place.end), place, steps)) {
         const row = block.#rowOf(name);
         if (row !== undefined) block.codes.set(codes, row * block.#rowWidth);
@@ -125,7 +125,7 @@ function blend(means: Uint16Array, offset: number, added: Uint16Array, weight: n
   }
 }
 
-function bucketsOf(names: readonly string[]): readonly Bucket[] {
+function groupIntoBuckets(names: readonly string[]): readonly Bucket[] {
   const rowsOf = Map.groupBy(names.keys(), (row) => bucketOf(names[row] ?? ""));
   return Array.from({ length: bucketCount }, (_, at) => {
     const rows = rowsOf.get(at) ?? [];
@@ -151,7 +151,7 @@ export async function readCodes(path: string, label: string, steps: number, name
   try {
     const header = await read(0, headerBytes);
     if (!isHeader(header, label)) return null;
-    const place = placeOf(header, bucketOf(name));
+    const place = locateBucket(header, bucketOf(name));
     return new Map(rowsIn(await read(place.start, place.end), place, steps)).get(name) ?? null;
   } finally {
     await file.close();
@@ -166,14 +166,14 @@ const isHeader = (bytes: Buffer, label: string): boolean =>
   bytes.toString("latin1", 0, magic.length) === magic &&
   bytes.readUInt32LE(headerBytes - 4) === headerCrc(bytes, label);
 
-function placeOf(header: Buffer, bucket: number) {
+function locateBucket(header: Buffer, bucket: number) {
   const field = (at: number): number => header.readUInt32LE(magic.length + 12 * bucket + 4 * at);
   return { start: bucket === 0 ? headerBytes : field(-3), end: field(0), textBytes: field(1), crc: field(2) };
 }
 
 function* rowsIn(
   bytes: Buffer,
-  { textBytes, crc }: ReturnType<typeof placeOf>,
+  { textBytes, crc }: ReturnType<typeof locateBucket>,
   steps: number,
 ): Generator<readonly [string, Uint16Array]> {
   if (bytes.length === 0 || crc32(bytes) !== crc) return;

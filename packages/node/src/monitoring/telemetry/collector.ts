@@ -2,7 +2,7 @@
 import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import {
   measureNames,
-  measuresOf,
+  extractMeasures,
   type Measures,
   type NodeSample,
   type SampleFeed,
@@ -72,7 +72,7 @@ export class Collector implements SampleFeed {
     for (let from = 0; from < names.length; from += parsedPerStep) {
       if (readTurns.due) await readTurns.next();
       for (const { name, ageMs = 0, body } of await this.#p.newest(names.slice(from, from + parsedPerStep))) {
-        const values = ageMs > ageMsMax ? null : valuesOf(body);
+        const values = ageMs > ageMsMax ? null : extractValues(body);
         if (values !== null) samples.push([name, ageMs, ...values]);
       }
     }
@@ -81,9 +81,9 @@ export class Collector implements SampleFeed {
 }
 
 /** Null for what is no telemetry. Checking the result costs a fraction of checking the whole sample against its Schema. */
-function valuesOf(body: unknown): readonly (number | null)[] | null {
+function extractValues(body: unknown): readonly (number | null)[] | null {
   try {
-    const measures = measuresOf(body as Telemetry);
+    const measures = extractMeasures(body as Telemetry);
     return measureNames.map((measure) =>
       Number.isFinite(measures[measure]) ? Math.round((measures[measure] ?? 0) * 100) / 100 : null,
     );

@@ -103,30 +103,30 @@ function addSamples(samples: Iterable<NodeSample>, to: Block, step: number): voi
 
 function addMeans({ names, codes }: Block, steps: number, to: Block, step: number): void {
   for (let row = 0; row < names.length; row++)
-    if (meanOf(codes, row * steps * width, steps, stepCodes)) to.add(names[row] ?? "", step, stepCodes);
+    if (averageSteps(codes, row * steps * width, steps, stepCodes)) to.add(names[row] ?? "", step, stepCodes);
 }
 
 /** Spelled out, in the order of `keptMeasures`: reading them by a variable name takes ten times as long. */
 function encode(measures: Measures, into: Uint16Array): void {
   const { percent, tasks, celsius } = codings;
-  into[0] = codeOf(measures.cpu, percent);
-  into[1] = codeOf(measures.memory, percent);
-  into[2] = codeOf(measures.disk, percent);
-  into[3] = codeOf(measures.load, tasks);
-  into[4] = codeOf(measures.temperature, celsius);
-  into[5] = codeOf(measures.cpuPressure, percent);
-  into[6] = codeOf(measures.memoryPressure, percent);
-  into[7] = codeOf(measures.ioPressure, percent);
+  into[0] = encodeValue(measures.cpu, percent);
+  into[1] = encodeValue(measures.memory, percent);
+  into[2] = encodeValue(measures.disk, percent);
+  into[3] = encodeValue(measures.load, tasks);
+  into[4] = encodeValue(measures.temperature, celsius);
+  into[5] = encodeValue(measures.cpuPressure, percent);
+  into[6] = encodeValue(measures.memoryPressure, percent);
+  into[7] = encodeValue(measures.ioPressure, percent);
 }
 
-function codeOf(value: number | null, { lowest, scale }: typeof codings.percent): number {
+function encodeValue(value: number | null, { lowest, scale }: typeof codings.percent): number {
   if (value === null) return 0;
   const code = 1.5 + (value - lowest) * scale;
   return code < 1 ? 1 : code > 0xff_ff ? 0xff_ff : code | 0;
 }
 
 /** Over the steps that have a value. Returns whether any has. */
-function meanOf(codes: Uint16Array, offset: number, steps: number, into: Uint16Array): boolean {
+function averageSteps(codes: Uint16Array, offset: number, steps: number, into: Uint16Array): boolean {
   let hasAny = false;
   for (let column = 0; column < width; column++) {
     let sum = 0;

@@ -7,7 +7,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { dispatchOf, requestOf } from "@aether/core/internal/storage/backup/dispatch";
+import { planDispatch, buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { reviewVolume } from "@aether/core/internal/storage/backup/review";
 import { catalogs } from "@aether/core/internal/storage/backup/state";
 import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/internal/storage/job/commands";
@@ -58,7 +58,7 @@ class VolumeJobs implements Reconciler {
     for (const [id, at] of this.#homeless) {
       if (at === Infinity) continue;
       const job = world.get(volumeJobs, id);
-      const dispatch = job?.row.state === "queued" ? dispatchOf(world, job) : undefined;
+      const dispatch = job?.row.state === "queued" ? planDispatch(world, job) : undefined;
       const waitMs = at - this.#p.timers.now();
       if (job === undefined || dispatch === undefined || !("among" in dispatch)) this.#homeless.delete(id);
       else if (waitMs > 0) this.#context.wakeIn(waitMs);
@@ -102,7 +102,7 @@ class VolumeJobs implements Reconciler {
       const { pool } = constraints;
       this.#candidates.refreshAll();
       const names = among ?? this.#candidates.select(constraints).nodes;
-      const requests = [{ pool, ...requestOf(this.#world, job) }];
+      const requests = [{ pool, ...buildBidRequest(this.#world, job) }];
       const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
       const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
       const bids = Object.fromEntries(names.map((name) => [name, replies.find((reply) => reply.name === name)?.body ?? null]));

@@ -3,7 +3,7 @@ import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
-import { accountOf } from "@aether/core/internal/workloads/scheduler/ledger";
+import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { volumeBackup } from "@aether/core/internal/storage/volume/restore";
@@ -20,7 +20,7 @@ const nfs = { ...plain, driver: "nfs", location: "[fd00::1]:/export", options: "
 const reader = { ...plain, sizeBytes: 0, from: "db.0", readOnly: true } as const;
 
 const shown = (m: Market) => showVolume(m.world, m.world.get(volumes, id)!, m.clock.now());
-const reserved = (m: Market) => accountOf(m.world, "node", "a1").reserved.diskBytes / GiB;
+const reserved = (m: Market) => sumAccount(m.world, "node", "a1").reserved.diskBytes / GiB;
 
 it.each([
   [{ driver: "nfs" }, "needs its export"],

@@ -8,8 +8,13 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { isResponding, lossOf, userOfVolume, workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
-import { rivalOf } from "@aether/core/internal/workloads/scheduler/volume-rival";
+import {
+  isResponding,
+  estimateLossMs,
+  userOfVolume,
+  workloadOfVolume,
+} from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { findRival } from "@aether/core/internal/workloads/scheduler/volume-rival";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/internal/storage/volume/commands";
 import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
@@ -92,12 +97,12 @@ class Replicas implements Reconciler {
     const notBefore = last?.index === index ? last.notBefore : 0;
     if (!used || promotion !== null || !isResponding(this.#world, node)) return Infinity;
     // A rival that became the replica would set the newer data aside.
-    if (rivalOf(this.#world, volume) !== undefined) return Infinity;
+    if (findRival(this.#world, volume) !== undefined) return Infinity;
     if (replica === null) return notBefore;
     if (!isResponding(this.#world, replica.node, replica.incarnation)) return Infinity;
     if (replica.copy === null) return notBefore;
     if (userOfVolume(this.#world, volume.id) !== undefined) return Math.max(notBefore, replica.copy.asOf + everyMs);
-    return lossOf(this.#world, volume, now) === 0
+    return estimateLossMs(this.#world, volume, now) === 0
       ? Infinity
       : Math.max(notBefore, replica.copy.asOf + Math.min(everyMs, assignMsMax));
   }

@@ -4,7 +4,7 @@ import { ClusterRecovered } from "@aether/core/internal/cluster/cluster/events";
 import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { accountOf } from "@aether/core/internal/workloads/scheduler/ledger";
+import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -32,7 +32,7 @@ async function fence(m: Market): Promise<void> {
 
 const indexOf = (m: Market) => m.world.get(volumes, id)?.row.index;
 const shown = (m: Market) => showVolume(m.world, m.world.get(volumes, id)!, m.clock.now());
-const disk = (m: Market) => ["a1", "a2"].map((node) => accountOf(m.world, "node", node).reserved.diskBytes / GiB);
+const disk = (m: Market) => ["a1", "a2"].map((node) => sumAccount(m.world, "node", node).reserved.diskBytes / GiB);
 async function report(m: Market, node: string, state: object): Promise<void> {
   m.receipt(node, "ReportVolume", id, { index: indexOf(m), leftovers: [], ...state });
   await m.pass();

@@ -13,7 +13,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { ArtifactFolder } from "../../agent/workloads/artifacts/folder.ts";
 import { collectGarbage, collectMs } from "./controllers.ts";
 import { copyToRemote, remoteSource } from "./remote.ts";
-import { rangeOf } from "./serve.ts";
+import { parseRange } from "./serve.ts";
 import type { ArtifactParts, ArtifactService } from "./service.ts";
 import { advanceUpload } from "./upload.ts";
 
@@ -43,7 +43,7 @@ it.each([
   ["bytes=-4", { start: 6, end: 9 }],
   ["bytes=0-1,4-5", null],
   [undefined, null],
-])("Range: %s of ten bytes", (header, range) => expect(rangeOf(header, 10)).toEqual(range));
+])("Range: %s of ten bytes", (header, range) => expect(parseRange(header, 10)).toEqual(range));
 
 it("a git server gets each chunk once, and it, its mirror and a folder give the file back from any offset", async () => {
   const { dir, folder, add, git } = setUp();

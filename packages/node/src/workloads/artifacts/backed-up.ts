@@ -3,7 +3,7 @@ import { artifactBackup, isDesiredArtifact } from "@aether/core/internal/workloa
 import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { registry } from "@aether/core/internal/registry";
 import { changedFiles } from "@aether/store/internal/backup/changed-files";
-import { textOf } from "@aether/store/internal/backup/reading";
+import { readBlobText } from "@aether/store/internal/backup/reading";
 import type { Repository } from "@aether/store/internal/git/repository";
 import { Steps } from "@aether/store/internal/git/steps";
 import { ownPace } from "@aether/store/internal/pace";
@@ -16,7 +16,7 @@ export async function artifactsInBackups(repository: Repository, signal: AbortSi
   for await (const { commit } of repository.log(Infinity)) {
     for await (const { path, to } of changedFiles(repository, newer, commit.tree, (name) => name === artifactBackup.folder)) {
       if (to === null) continue;
-      const { id, wanted } = parseThing(registry, path, await textOf(repository, to));
+      const { id, wanted } = parseThing(registry, path, await readBlobText(repository, to));
       if (isDesiredArtifact(wanted)) found.set(id, wanted.bytes);
       if (steps.due) await steps.rest();
     }

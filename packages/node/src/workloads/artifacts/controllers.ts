@@ -1,7 +1,7 @@
 /** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
 import { heldMs } from "@aether/core/internal/workloads/artifact/decide";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
-import { artifacts, usersOf } from "@aether/core/internal/workloads/artifact/state";
+import { artifacts, findUsers } from "@aether/core/internal/workloads/artifact/state";
 import { RecordArtifactCopies } from "@aether/core/internal/cluster/backup-job/commands";
 import { whyCharsMax } from "@aether/core/internal/cluster/backup-job/events";
 import { backups, backupsOf } from "@aether/core/internal/cluster/backup-job/state";
@@ -36,7 +36,7 @@ const copies = (service: ArtifactService): NodeController => ({
     return {
       reconcile: async () => {
         const held = new Set(await service.folder.held());
-        const missing = wantedOf(service).filter(({ digest }) => !held.has(digest));
+        const missing = listWantedArtifacts(service).filter(({ digest }) => !held.has(digest));
         await attempts.each(missing, ({ digest, bytes }) => service.obtain(digest, bytes));
         return [];
       },
@@ -59,7 +59,7 @@ const upkeep = (service: ArtifactService): NodeController => ({
           await collectGarbage(service).catch(({ message }: Error) =>
             service.parts.log.warn("artifacts-not-collected", { why: message }),
           );
-          await attempts.each(wantedOf(service), ({ digest, bytes }) => service.obtain(digest, bytes));
+          await attempts.each(listWantedArtifacts(service), ({ digest, bytes }) => service.obtain(digest, bytes));
         }
         context.wakeIn(Math.max(0, dueAt - performance.now()));
         return [];
@@ -86,7 +86,7 @@ export async function collectGarbage(
   }
   if (open !== null) return;
   const isWanted = (digest: string): boolean =>
-    world.get(artifacts, digest) !== undefined || service.backedUp.has(digest) || usersOf(world, digest).length > 0;
+    world.get(artifacts, digest) !== undefined || service.backedUp.has(digest) || findUsers(world, digest).length > 0;
   await folder.collect(isWanted, collectMs, asOf);
 }
 
@@ -110,8 +110,8 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
     return {
       reconcile: async () => {
         const { remote } = service.parts.backups();
-        if (remote === null || !isPushedTo(remote.url)) return newsOf(context.world, "");
-        const lacking = wantedOf(service).filter(({ digest }) => copied.get(digest) !== remote.url);
+        if (remote === null || !isPushedTo(remote.url)) return planReports(context.world, "");
+        const lacking = listWantedArtifacts(service).filter(({ digest }) => copied.get(digest) !== remote.url);
         await attempts.each(lacking, async ({ digest, bytes }) => {
           await service.obtain(digest, bytes);
           await copyToRemote(remote, { digest, bytes }, service.folder, stopping.signal);
@@ -121,7 +121,7 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
           const why = attempts.faultOf(digest);
           return why === undefined ? [] : `${shortDigest(digest)}: ${why}`;
         });
-        return newsOf(context.world, fault);
+        return planReports(context.world, fault);
       },
       stop: () => stopping.abort(),
     };
@@ -129,14 +129,14 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
 });
 
 /** Only when copies begin or cease to fail: the words of a fault may differ with each try. */
-function newsOf(world: World, why: string): readonly Command[] {
+function planReports(world: World, why: string): readonly Command[] {
   const [cluster, wasWell] = [theCluster(world), backupsOf(world).artifactsFault === undefined];
   if (cluster === undefined || cluster.row.featureLevel < 6 || wasWell === (why === "")) return [];
   return [RecordArtifactCopies.of(cluster.id, { why: why.slice(0, whyCharsMax).toWellFormed() })];
 }
 
 /** The smallest first. */
-function wantedOf({ parts, backedUp }: ArtifactService): SizedArtifact[] {
+function listWantedArtifacts({ parts, backedUp }: ArtifactService): SizedArtifact[] {
   const sizes = new Map(backedUp);
   for (const { id, row } of parts.store.world.all(artifacts)) sizes.set(id, row.bytes);
   return [...sizes].map(([digest, bytes]) => ({ digest, bytes })).toSorted((a, b) => a.bytes - b.bytes);

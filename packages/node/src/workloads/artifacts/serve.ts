@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
-import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
 import { reject } from "@aether/core/internal/kernel/command";
@@ -28,7 +28,7 @@ export async function sendArtifact(
 ): Promise<void> {
   const bytes = await service.folder.sizeOf(digest).catch(() => undefined);
   if (bytes === undefined) return sendProblem(res, reject("not_found", "it has no copy", "ask another member"));
-  const range = rangeOf(req.headers.range, bytes);
+  const range = parseRange(req.headers.range, bytes);
   const { start, end } = range ?? { start: 0, end: bytes - 1 };
   if (start > end) res.writeHead(416, { "content-range": `bytes */${bytes}` }).end();
   else {
@@ -45,7 +45,7 @@ export async function sendArtifact(
 }
 
 /** Both ends included. Null for anything but one range of bytes, which a server may ignore (RFC 9110, 14.2). */
-export function rangeOf(header: string | undefined, bytes: number): { readonly start: number; readonly end: number } | null {
+export function parseRange(header: string | undefined, bytes: number): { readonly start: number; readonly end: number } | null {
   const [, first = "", last = ""] = /^bytes=(\d*)-(\d*)$/i.exec(header ?? "") ?? [];
   if (first === "") return last === "" ? null : { start: Math.max(0, bytes - Number(last)), end: bytes - 1 };
   return { start: Number(first), end: Math.min(last === "" ? Infinity : Number(last), bytes - 1) };
@@ -73,6 +73,6 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
 /** By the agent's view, so that it can read exactly what it is told to run. */
 const isPlacedOn = (world: World, agent: string, digest: string): boolean =>
   world.by(placements, "node", agent).some(({ row }) => {
-    const shown = placementView.render(row, agentLevel, world) as PlacementView | undefined;
+    const shown = placementView.render(row, agentFeatureLevel, world) as PlacementView | undefined;
     return shown?.wanted === "running" && artifactsOf(shown.template).some((file) => file.digest === digest);
   });

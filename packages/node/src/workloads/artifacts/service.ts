@@ -70,7 +70,7 @@ export class ArtifactService {
   /** Resolves with true when this member has a sound copy. The member `first` is known to have one. */
   obtain(digest: string, bytes: number, first?: string): Promise<boolean> {
     return this.folder.exclusive(digest, async () => {
-      if (await this.#isSound(digest)) return true;
+      if (await this.#isIntact(digest)) return true;
       await this.folder.expectRoom(bytes - (await this.folder.received(digest)));
       const { remote } = this.parts.backups();
       const peers = this.#others().toSorted((a, b) => Number(b.name === first) - Number(a.name === first));
@@ -86,7 +86,7 @@ export class ArtifactService {
   isUploaded(digest: string, bytes: number): Promise<boolean | undefined> {
     return this.#poll(`upload ${digest}`, () =>
       this.folder.exclusive(digest, async () => {
-        if (await this.#isSound(digest)) return true;
+        if (await this.#isIntact(digest)) return true;
         if ((await this.folder.received(digest)) < bytes) return false;
         await this.folder.seal(digest, this.signal);
         return true;
@@ -151,7 +151,7 @@ export class ArtifactService {
   /** After the file was served: a reader that found it damaged cannot say so. */
   recheck(digest: string): void {
     this.folder
-      .exclusive(digest, () => this.#isSound(digest, servedVerifiedMs))
+      .exclusive(digest, () => this.#isIntact(digest, servedVerifiedMs))
       .catch(({ message }: Error) => this.signal.aborted || this.parts.log.warn("artifact-unreadable", { digest, why: message }));
   }
 
@@ -164,7 +164,7 @@ export class ArtifactService {
     return new Set((await Promise.all(isAsked(this.parts.node) ? [this.folder.held(), ...others] : others)).flat());
   }
 
-  async #isSound(digest: string, ageMs?: number): Promise<boolean> {
+  async #isIntact(digest: string, ageMs?: number): Promise<boolean> {
     const state = await this.folder.verify(digest, this.signal, ageMs);
     if (state !== "damaged") return state === "sound";
     this.parts.log.warn("artifact-damaged", { digest, next: "the file is fetched again; check this disk" });

@@ -3,7 +3,7 @@ import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import { AccessRequest, accessRoutes, LogsRequest } from "@aether/core/internal/workloads/exec/routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import { faultsOf } from "@aether/core/internal/kernel/define";
+import { formatIssues } from "@aether/core/internal/kernel/define";
 import { pathPattern, type Route } from "@aether/core/internal/kernel/route";
 import { WebSocketServer, type WebSocket } from "ws";
 import { endWithFault, firstFrame, hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
@@ -33,7 +33,7 @@ export function accessHandlers(): Handler<StreamService>[] {
       const first = Schema.decodeUnknownResult(schema)(await firstFrame(ws, requestMs));
       const refusal = Result.isSuccess(first)
         ? await streams.serve({ ws, by: request.call.caller.name, address: request.call.address }, nameIn(request), first.success)
-        : reject("invalid", `the request is invalid: ${faultsOf(first.failure.issue).join("; ")}`);
+        : reject("invalid", `the request is invalid: ${formatIssues(first.failure.issue).join("; ")}`);
       if (refusal !== null) endWithFault(ws, refusal);
     });
   return [

@@ -2,14 +2,14 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";
-import { orderOf, recordOf } from "@aether/core/internal/workloads/exec/order";
+import { toStreamOrder, toAccessRecord } from "@aether/core/internal/workloads/exec/order";
 import {
   accessRoutes,
   type AccessRequest,
   type LogsRequest,
   type StreamOrder,
 } from "@aether/core/internal/workloads/exec/routes";
-import { agents, standingOf } from "@aether/core/internal/cluster/agent/state";
+import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { fillPath } from "@aether/core/internal/kernel/route";
 import { sees } from "@aether/core/internal/kernel/tenancy";
@@ -93,12 +93,12 @@ export class StreamService {
       const session = randomBytes(6).toString("hex");
       const atRest = "access" in target && request.t !== "exec";
       const order = atRest
-        ? { ...orderOf({ ...request, path: target.path }, session), volume: target.access }
-        : orderOf(request, session);
+        ? { ...toStreamOrder({ ...request, path: target.path }, session), volume: target.access }
+        : toStreamOrder(request, session);
       const placement = atRest ? target.access.id : request.placement;
       return await this.#log[consistency === "stale" ? "aroundLate" : "around"](
         workload,
-        { ...recordOf(request), by, address, node, placement, session },
+        { ...toAccessRecord(request), by, address, node, placement, session },
         () => begin(order),
       );
     } finally {
@@ -172,6 +172,6 @@ export class StreamService {
 
   #keyOf(node: string): string | null {
     const row = this.#p.store.world.get(agents, node)?.row;
-    return row !== undefined && standingOf(row) === "active" ? row.key : null;
+    return row !== undefined && agentLifecycle(row) === "active" ? row.key : null;
   }
 }

@@ -10,10 +10,10 @@ import {
 } from "@aether/core/internal/workloads/bid/protocol";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
-import { rulesOf } from "@aether/core/internal/workloads/pool/state";
+import { poolRules } from "@aether/core/internal/workloads/pool/state";
 import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
-import { reservationOf } from "@aether/core/internal/workloads/scheduler/ledger";
-import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
+import { computeReservation } from "@aether/core/internal/workloads/scheduler/ledger";
+import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
@@ -33,7 +33,7 @@ export class BatchAnnouncement {
   readonly #selections = new Map<string, Selection>();
   readonly #requests = new Map<string, BidRequest>();
   readonly #needs = new Set<string>();
-  #vacancies = 0;
+  #pendingCount = 0;
   #withinMs = windowMs;
   #isFull = false;
 
@@ -47,20 +47,20 @@ export class BatchAnnouncement {
   }
 
   /** `tries`: how often it has been announced as it is now. The batch gets the longest `withinMs` of its workloads. */
-  add({ id, version, row: { spec } }: Workload, vacancies: readonly Vacancy[], tries: number, withinMs: number): void {
+  add({ id, version, row: { spec } }: Workload, pending: readonly PendingInstance[], tries: number, withinMs: number): void {
     this.#withinMs = Math.max(this.#withinMs, withinMs);
-    const selection = this.#select(vacancies.some(({ node }) => node === undefined) ? spec.constraints : null);
-    const needs = [...needsIn(this.#world, spec, id), ...this.#pin(vacancies, tries)];
-    const request = { pool: spec.constraints.pool, reservation: reservationOf(spec.template), needs };
+    const selection = this.#select(pending.some(({ node }) => node === undefined) ? spec.constraints : null);
+    const needs = [...needsIn(this.#world, spec, id), ...this.#pin(pending, tries)];
+    const request = { pool: spec.constraints.pool, reservation: computeReservation(spec.template), needs };
     this.#requests.set(JSON.stringify(request), request);
     for (const need of needs) this.#needs.add(need);
     const unasked = selection.others.find(({ reason }) => reason === "not-asked")?.nodes ?? 0;
     const patient = tries < patience + unasked / Math.max(1, selection.nodes.length);
     this.lots.push({ workload: id, version, selection: [...this.#selections.values()].indexOf(selection), patient });
-    this.#vacancies += vacancies.length;
+    this.#pendingCount += pending.length;
     this.#isFull =
       this.lots.length >= limits.lots ||
-      this.#vacancies >= limits.vacancies ||
+      this.#pendingCount >= limits.vacancies ||
       this.#requests.size >= limits.requests ||
       this.#selections.size >= limits.selections ||
       this.#needs.size >= limits.needs ||
@@ -101,8 +101,8 @@ export class BatchAnnouncement {
   }
 
   /** Adds the nodes of instances that have only one, and returns the needs of single instances. Of too many, each try takes the next ones. */
-  #pin(vacancies: readonly Vacancy[], tries: number): readonly string[] {
-    const pinned = vacancies.flatMap(({ node, needs }) => (node === undefined && needs.length === 0 ? [] : { node, needs }));
+  #pin(pending: readonly PendingInstance[], tries: number): readonly string[] {
+    const pinned = pending.flatMap(({ node, needs }) => (node === undefined && needs.length === 0 ? [] : { node, needs }));
     const size = pinned.some(({ needs }) => needs.length > 0) ? limits.needs : limits.nodes;
     const start = (tries % Math.max(1, Math.ceil(pinned.length / size))) * size;
     const taken = pinned.slice(start, start + size);
@@ -112,6 +112,6 @@ export class BatchAnnouncement {
 }
 
 export function bidRulesOf(world: World, pool: string): BidRules {
-  const { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights } = rulesOf(world, pool);
+  const { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights } = poolRules(world, pool);
   return { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights };
 }

@@ -6,8 +6,8 @@ import { Tallies } from "@aether/core/internal/workloads/auction/reasons";
 import { fences, isProven } from "@aether/core/internal/fencing/fence/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
-import { rulesOf } from "@aether/core/internal/workloads/pool/state";
-import { candidateOf, ineligibility, type Candidate } from "@aether/core/internal/workloads/scheduler/eligibility";
+import { poolRules } from "@aether/core/internal/workloads/pool/state";
+import { findCandidate, ineligibility, type Candidate } from "@aether/core/internal/workloads/scheduler/eligibility";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 
 const turnsMax = 10_000;
@@ -34,7 +34,7 @@ export class Candidates {
 
   /** Reads the agent's row again. True when that matters to workloads. */
   refresh(name: string): boolean {
-    const [row, candidate] = [this.#world.get(agents, name)?.row, candidateOf(this.#world, name)];
+    const [row, candidate] = [this.#world.get(agents, name)?.row, findCandidate(this.#world, name)];
     const proven = row && isProven(this.#world, name, row.incarnation) && this.#world.get(fences, name)?.row.proof?.by;
     const router = candidate && staleRouterTo(this.#world, name);
     if (router === undefined) this.#staleRouters.delete(name);
@@ -75,7 +75,7 @@ export class Candidates {
       else if (router === undefined) eligible.push(node.name);
       else others.add({ reason: "address", detail: staleRouterAdvice(router) });
     }
-    const { biddersMax } = rulesOf(this.#world, constraints.pool);
+    const { biddersMax } = poolRules(this.#world, constraints.pool);
     eligible.sort();
     const nodes = eligible.length > biddersMax ? this.#inTurn(eligible, biddersMax, JSON.stringify(constraints)) : eligible;
     if (eligible.length > nodes.length) others.add({ reason: "not-asked" }, eligible.length - nodes.length);

@@ -13,7 +13,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { isActive, placements, workloadOf } from "@aether/core/internal/workloads/placement/state";
 import { pools } from "@aether/core/internal/workloads/pool/state";
 import { hasOnlyDaemons } from "@aether/core/internal/workloads/scheduler/instances";
-import { planOf } from "@aether/core/internal/workloads/scheduler/plan";
+import { planWorkload } from "@aether/core/internal/workloads/scheduler/plan";
 import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
@@ -180,7 +180,7 @@ class Scheduler implements Reconciler {
         this.#queue.delete(name);
         continue;
       }
-      const { instances, events, vacancies, obstacles, againAt = Infinity } = planOf(this.#world, workload, now);
+      const { instances, events, vacancies, obstacles, againAt = Infinity } = planWorkload(this.#world, workload, now);
       planned += 1 + instances.length;
       if (instances.length > largeInstances) this.#paused.set(name, time + instances.length * pauseMsPerInstance);
       const waitsUntil = this.#stragglers.waitOf(vacancies, now) ?? Infinity;

@@ -2,11 +2,11 @@
 import { windowMs } from "@aether/core/internal/workloads/bid/protocol";
 import { retryMs } from "@aether/core/internal/workloads/scheduler/show";
 import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
-import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
+import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
 
 export interface Entry {
   readonly workload: Workload;
-  readonly vacancies: readonly Vacancy[];
+  readonly vacancies: readonly PendingInstance[];
   /** Infinity while it is being auctioned. */
   dueAt: number;
   tries: number;
@@ -21,7 +21,7 @@ const periodOf = (now: number): number => Math.floor(now / retryMs);
 /** For each try so far, while some node has not been heard. */
 const [unheardMs, unheardMsMax] = [150, 500];
 
-const sameVacancies = (a: readonly Vacancy[], b: readonly Vacancy[]): boolean =>
+const samePendingInstances = (a: readonly PendingInstance[], b: readonly PendingInstance[]): boolean =>
   a.length === b.length && a.every(({ slot, serial }, at) => slot === b[at]?.slot && serial === b[at].serial);
 
 export class AuctionQueue {
@@ -30,10 +30,10 @@ export class AuctionQueue {
   #round = new Set<string>();
 
   /** A workload is due at once unless it asks for the same as before. */
-  put(workload: Workload, vacancies: readonly Vacancy[]): void {
+  put(workload: Workload, vacancies: readonly PendingInstance[]): void {
     const before = this.#entries.get(workload.id);
     if (vacancies.length === 0) return this.delete(workload.id);
-    if (before?.workload.index === workload.index && sameVacancies(before.vacancies, vacancies)) return;
+    if (before?.workload.index === workload.index && samePendingInstances(before.vacancies, vacancies)) return;
     this.#entries.set(workload.id, { workload, vacancies, dueAt: -Infinity, tries: 0, period: 0 });
   }
 

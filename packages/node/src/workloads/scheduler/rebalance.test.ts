@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import { restMs } from "@aether/core/internal/workloads/rebalance/shortlist";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import type { Question } from "../../cluster/agent-sessions/questions.ts";
@@ -15,7 +15,7 @@ function plan(m: Market, options: RebalanceOptions = {}, laterMs = 0) {
       const asked = Object.entries(lacks).filter(([need]) => announcement.requests.some(({ needs }) => needs.includes(need)));
       return silent
         ? []
-        : { name, body: answerOf(announcement, { offer, reserved: noReservation, limits: {} }, Object.fromEntries(asked)) };
+        : { name, body: buildBidAnswer(announcement, { offer, reserved: noReservation, limits: {} }, Object.fromEntries(asked)) };
     });
     return Promise.resolve(replies);
   };

@@ -7,7 +7,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { proposeMoves } from "@aether/core/internal/workloads/rebalance/plan";
 import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
 import { shortlist, type Answers } from "@aether/core/internal/workloads/rebalance/shortlist";
-import { candidateOf } from "@aether/core/internal/workloads/scheduler/eligibility";
+import { findCandidate } from "@aether/core/internal/workloads/scheduler/eligibility";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 
 export interface RebalanceOptions {
@@ -26,7 +26,7 @@ export async function planRebalance(
   { pool, gainMin = 50, movesMax = 20 }: RebalanceOptions,
 ): Promise<RebalancePlan> {
   const available = world.by(agents, "standing", "active").flatMap(({ id }) => {
-    const node = candidateOf(world, id);
+    const node = findCandidate(world, id);
     return node?.unavailable === null && node.pool === (pool ?? node.pool) && staleRouterTo(world, id) === undefined ? id : [];
   });
   const names = available.slice(0, nodesMax);

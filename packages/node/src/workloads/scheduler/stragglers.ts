@@ -1,7 +1,7 @@
 /** After an outage nodes return one by one. The first would win the work that still runs on the others, so its auctions wait a little. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import type { Vacancy } from "@aether/core/internal/workloads/scheduler/vacancy";
+import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
 
 /** An agent dials at least every 8 s, and members greet about 200 a second. */
 const [waitMs, waitMsPerNode] = [15_000, 5];
@@ -28,8 +28,8 @@ export class Stragglers {
   }
 
   /** Until when the workload of these vacancies waits, or null. */
-  waitOf(vacancies: readonly Vacancy[], now: number): number | null {
+  waitOf(pending: readonly PendingInstance[], now: number): number | null {
     const isAwaited = (node = "") => this.#awaited.has(node) && this.#lost.has(node);
-    return now < this.#until && vacancies.some(({ replaces }) => isAwaited(replaces?.row.node)) ? this.#until : null;
+    return now < this.#until && pending.some(({ replaces }) => isAwaited(replaces?.row.node)) ? this.#until : null;
   }
 }

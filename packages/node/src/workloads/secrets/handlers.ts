@@ -16,7 +16,7 @@ import { readPoint, submitCommand, type Asked, type Consistency, type OperationD
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import type { Keys } from "./keyring.ts";
 import { resealing } from "./reseal.ts";
-import { seal, sealingKeyOf } from "./seal.ts";
+import { seal, deriveSealingKey } from "./seal.ts";
 import type { MemberSecrets } from "./service.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 
@@ -29,11 +29,11 @@ const { routes } = secretRoutes;
 
 export const secretHandlers: readonly Handler<Deps>[] = [
   handle(routes.list, async (d, { caller, query }) => {
-    const reader = await readerOf(d, caller, query.consistency);
+    const reader = await openReader(d, caller, query.consistency);
     return "rejected" in reader ? reader : { index: d.store.applied, secrets: listSecrets(reader, query.tenant) };
   }),
   handle(routes.get, async (d, { caller, params, query }) => {
-    const reader = await readerOf(d, caller, query.consistency);
+    const reader = await openReader(d, caller, query.consistency);
     if ("rejected" in reader) return reader;
     const secret = reader.world.get(secrets, pathFor(caller, params.name));
     return secret === undefined ? noSecret(params.name) : showSecret(reader, secret);
@@ -43,7 +43,7 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     if (value.length === 0) return reject("invalid", "the value is empty", "to remove a secret: aether secret remove NAME");
     if (value.length > secretBytesMax)
       return reject("too_large", "a secret has at most 64 KiB", "split it, or keep only its key here");
-    const keys = await keysOf(d);
+    const keys = await loadKeys(d);
     if ("rejected" in keys) return keys;
     const path = pathFor(request.caller, request.params.name);
     return submitCommand(d, request, SetSecret.unparsed(path, { sealed: seal(keys[0], path, value) }));
@@ -62,11 +62,11 @@ export const secretHandlers: readonly Handler<Deps>[] = [
   }),
 ];
 
-const keysOf = (d: Deps): Promise<Keys | Rejection> =>
+const loadKeys = (d: Deps): Promise<Keys | Rejection> =>
   d.secrets.keyring().catch((error: Error) => reject("not_ready", error.message, "ask another member with --endpoint"));
 
-async function readerOf(d: Deps, caller: Identity, consistency: Consistency = "linearizable"): Promise<Reader | Rejection> {
-  const [at, keys] = await Promise.all([readPoint(d, consistency), keysOf(d)]);
+async function openReader(d: Deps, caller: Identity, consistency: Consistency = "linearizable"): Promise<Reader | Rejection> {
+  const [at, keys] = await Promise.all([readPoint(d, consistency), loadKeys(d)]);
   if (typeof at !== "number") return at;
   return "rejected" in keys ? keys : { world: d.store.world, caller, grants: secretGrants, keyIds: keys.map(({ id }) => id) };
 }
@@ -77,10 +77,10 @@ async function reseal(
   clusterSecret: string,
   clusterName = d.cluster.name,
 ): Promise<Resealed | Rejection> {
-  const [reader, keys] = await Promise.all([readerOf(d, caller), keysOf(d)]);
+  const [reader, keys] = await Promise.all([openReader(d, caller), loadKeys(d)]);
   if ("rejected" in reader) return reader;
   if ("rejected" in keys) return keys;
-  const old = sealingKeyOf(deriveCaKey(clusterSecret, clusterName));
+  const old = deriveSealingKey(deriveCaKey(clusterSecret, clusterName));
   const unreadable = () => listSecrets(reader, undefined).flatMap(({ name, state }) => (state === "unreadable" ? name : []));
   const before = unreadable();
   for (const command of reader.keyIds.includes(old.id) ? [] : resealing(reader.world, old, keys[0])) {

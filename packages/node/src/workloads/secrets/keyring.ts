@@ -1,4 +1,4 @@
-import { sealingKeyOf, type CaKeys, type SealingKey } from "./seal.ts";
+import { deriveSealingKey, type CaKeys, type SealingKey } from "./seal.ts";
 
 /** The sealing key first. */
 export type Keys = readonly [SealingKey, ...SealingKey[]];
@@ -11,7 +11,7 @@ export function makeKeyring(member: string, caKeys: CaKeys): Keyring {
     const pems = await caKeys().catch((error: Error) => {
       throw new Error(`member ${member} cannot read its key for secrets: ${error.message}`);
     });
-    known = new Map(pems.map((pem) => [pem, known.get(pem) ?? sealingKeyOf(pem)]));
+    known = new Map(pems.map((pem) => [pem, known.get(pem) ?? deriveSealingKey(pem)]));
     const [sealing, ...others] = known.values();
     if (sealing === undefined) throw new Error(`member ${member} has no key for secrets`);
     return [sealing, ...others];

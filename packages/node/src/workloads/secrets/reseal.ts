@@ -11,7 +11,7 @@ import { seal, unseal, type SealingKey } from "./seal.ts";
 const noKey = "0".repeat(16);
 const batchMax = 64;
 /** A member's keys are files, whose changes wake no controller. */
-const lookMs = 1_000;
+const pollMs = 1_000;
 
 export const resealController = (keyring: Keyring): NodeController => ({
   name: "reseal-secrets",
@@ -19,7 +19,7 @@ export const resealController = (keyring: Keyring): NodeController => ({
   start: ({ world, wakeIn }) => ({
     async reconcile() {
       if (world.count(secrets) === 0) return [];
-      wakeIn(lookMs);
+      wakeIn(pollMs);
       // A member without a key says so to whoever uses a secret.
       const [sealing, ...others] = (await keyring().catch(() => undefined)) ?? [];
       return sealing === undefined ? [] : others.flatMap((old) => resealing(world, old, sealing, batchMax));

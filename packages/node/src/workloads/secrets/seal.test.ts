@@ -3,9 +3,9 @@ import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { is } from "effect/Schema";
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
-import { seal, sealingKeyOf, unseal } from "./seal.ts";
+import { seal, deriveSealingKey, unseal } from "./seal.ts";
 
-const key = sealingKeyOf(deriveCaKey("the cluster secret", "home"));
+const key = deriveSealingKey(deriveCaKey("the cluster secret", "home"));
 const word = Buffer.from("sesame");
 
 it("the stored form stays as it is", () => {
@@ -27,7 +27,7 @@ it.for([1, 60, 61, secretBytesMax])("%i bytes of any kind come back", (length) =
 it("a value opens under no other name or key, and with no byte changed or cut", () => {
   const sealed = seal(key, "db/password", word);
   expect(unseal(key, "tenants/shop/db/password", sealed)).toBeNull();
-  expect(unseal(sealingKeyOf(deriveCaKey("the cluster secret", "other")), "db/password", sealed)).toBeNull();
+  expect(unseal(deriveSealingKey(deriveCaKey("the cluster secret", "other")), "db/password", sealed)).toBeNull();
   const bytes = Buffer.from(sealed.data, "base64");
   for (const [at, byte] of bytes.entries())
     for (const damaged of [bytes.with(at, byte ^ 1), bytes.subarray(0, at)])

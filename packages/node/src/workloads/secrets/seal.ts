@@ -16,13 +16,13 @@ const [nonceBytes, tagBytes, lengthBytes] = [12, 16, 4];
 /** Values are padded to a multiple of this, so that the length of a password does not show. */
 const blockBytes = 64;
 
-export function sealingKeyOf(caKey: string): SealingKey {
+export function deriveSealingKey(caKey: string): SealingKey {
   const scalar = Buffer.from(createPrivateKey(caKey).export({ format: "jwk" }).d ?? "", "base64url");
   const derive = (use: string, bytes: number) => Buffer.from(hkdfSync("sha256", scalar, "aether/secrets/v1", use, bytes));
   return { id: derive("id", 8).toString("hex"), cipher: derive("cipher", 32), nonce: derive("nonce", 32) };
 }
 
-export const keyIdOf = (caKey: string): string => sealingKeyOf(caKey).id;
+export const keyIdOf = (caKey: string): string => deriveSealingKey(caKey).id;
 
 /** The nonce is a keyed hash of path and value. So a repeated request is the same command, and an unchanged value restarts nothing. */
 export function seal(key: SealingKey, path: string, value: Uint8Array): Sealed {

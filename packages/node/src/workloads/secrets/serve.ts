@@ -43,9 +43,9 @@ export function secretsForAgents(p: ServeParts): ServeSecrets {
     websocket.on("error", () => websocket.terminate()).once("close", () => clearTimeout(timer));
     const serve = async (): Promise<void> => {
       const question = await firstFrame(websocket, questionMs);
-      const references = referencesOf(question);
+      const references = parseReferences(question);
       if (references !== null)
-        for (const one of await answer(agent, references, staleSinceOf(question))) websocket.send(JSON.stringify(one));
+        for (const one of await answer(agent, references, parseStaleSince(question))) websocket.send(JSON.stringify(one));
       websocket.close();
     };
     serve().catch(() => websocket.terminate());
@@ -95,14 +95,14 @@ export function answerer({ secrets, store, gateway, clusterId, clock, known }: S
 
 const outage = (references: readonly SecretReference[], fault: string) => references.map(() => ({ fault, isOutage: true }));
 
-function referencesOf(question: unknown): readonly SecretReference[] | null {
+function parseReferences(question: unknown): readonly SecretReference[] | null {
   const texts = (question as { readonly references?: unknown } | null)?.references;
   if (!Array.isArray(texts) || texts.length > fetchedMax) return null;
   const references = texts.flatMap((text) => (typeof text === "string" ? (parseSecretReference(text) ?? []) : []));
   return references.length === texts.length ? references : null;
 }
 
-function staleSinceOf(question: unknown): Epoch | undefined {
+function parseStaleSince(question: unknown): Epoch | undefined {
   const { generation, index } =
     (question as { readonly staleSince?: Partial<Record<keyof Epoch, unknown>> | null }).staleSince ?? {};
   return typeof generation === "number" && typeof index === "number" ? { generation, index } : undefined;

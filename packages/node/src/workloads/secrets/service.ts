@@ -1,6 +1,6 @@
 /** A member's sources of secrets: the cluster's own, then the outside store that is declared for the path. */
 import type { Secrets } from "@aether/cloud/internal/contract/provider";
-import { fieldOf } from "@aether/cloud/internal/secrets/secret-field";
+import { extractField } from "@aether/cloud/internal/secrets/secret-field";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { SecretReference } from "@aether/core/internal/config/references";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
@@ -51,7 +51,7 @@ export class MemberSecrets {
     const { node, provider } = this.#p;
     const fromStore = async (reference: SecretReference): Promise<string | undefined> => {
       const own = await this.#own(reference);
-      if (own !== undefined) return textOf(reference, own);
+      if (own !== undefined) return extractSecretText(reference, own);
       // Vault's own credentials never come from Vault.
       const store = purpose === "vault" ? undefined : storeFor(this.#p.store.world, reference.path);
       if (store === undefined && !this.#mayHaveCloud()) return undefined;
@@ -74,7 +74,7 @@ export class MemberSecrets {
     const fetch = async ({ field, ...whole }: SecretReference): Promise<FetchedSecret> => {
       const bytes = read.get(referenceText(whole)) ?? this.#forAgent(whole, keyring);
       read.set(referenceText(whole), bytes);
-      const value = field === undefined ? await bytes : Buffer.from(textOf({ ...whole, field }, await bytes));
+      const value = field === undefined ? await bytes : Buffer.from(extractSecretText({ ...whole, field }, await bytes));
       return { value: value.toString("base64") };
     };
     const failed = (error: Error) => ({ fault: error.message, isOutage: !(error instanceof SecretFault) || error.isOutage });
@@ -147,10 +147,10 @@ export class MemberSecrets {
 }
 
 /** A field of JSON, or the whole text without its last line break. */
-function textOf({ path, field }: SecretReference, bytes: Uint8Array): string {
+function extractSecretText({ path, field }: SecretReference, bytes: Uint8Array): string {
   const decoded = decodeText(bytes);
   if ("fault" in decoded) throw new SecretFault(`secret ${path} is no text in UTF-8`);
-  const text = field === undefined ? decoded.text.replace(/\r?\n$/, "") : fieldOf(decoded.text, field);
+  const text = field === undefined ? decoded.text.replace(/\r?\n$/, "") : extractField(decoded.text, field);
   if (text === null) throw new SecretFault(`secret ${path} is no JSON with the field ${field} as a text, number or boolean`);
   return text;
 }

@@ -1,5 +1,5 @@
 import { decodeConfigChange } from "../../core/config-change.ts";
-import { collect, hasNews } from "../../core/ready.ts";
+import { collect, hasReady } from "../../core/ready.ts";
 import { sendDue } from "../../core/sending.ts";
 import {
   type AppendBatch,
@@ -136,7 +136,7 @@ export class Environment {
     for (let round = 0; round < maxRounds; round++) {
       let busy = false;
       for (const id of ids) {
-        if (!hasNews(this.member(id).lone.r)) continue;
+        if (!hasReady(this.member(id).lone.r)) continue;
         this.processReady(id);
         busy = true;
       }

@@ -1,5 +1,5 @@
 import { becomeFollower } from "../../core/roles.ts";
-import { collect, hasNews } from "../../core/ready.ts";
+import { collect, hasReady } from "../../core/ready.ts";
 import { RaftState } from "../../core/state.ts";
 import { step } from "../../core/step.ts";
 import { makeMemoryLog, type MemoryLog } from "../../memory-log.ts";
@@ -85,7 +85,7 @@ export class Lone {
   /** Does everything that is due, to a fixed point, and returns what it sent to others. Applied does not move. */
   settle(): Envelope[] {
     const before = this.sent.length;
-    while (hasNews(this.r)) this.carryOut(collect(this.r));
+    while (hasReady(this.r)) this.carryOut(collect(this.r));
     return this.sent.slice(before);
   }
 

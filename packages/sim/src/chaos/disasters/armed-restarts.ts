@@ -3,7 +3,7 @@ import { eventually, type TestNode } from "@aether/node/internal/testing/cluster
 import type { Stream } from "../../world/stream.ts";
 import type { ChaosCluster } from "../disaster.ts";
 
-const lookMs = 500;
+const pollMs = 500;
 const logMs = 30_000;
 const seedBelow = 1_000_000_000;
 
@@ -37,7 +37,7 @@ export class ArmedRestarts {
       this.#cluster.start(this.#node, environment);
       // A run that is being given up starts nothing more.
       if (this.#node.process === null) return;
-      while (!this.#over && this.#node.process !== null) await this.#cluster.ended(this.#node, lookMs).catch(() => null);
+      while (!this.#over && this.#node.process !== null) await this.#cluster.ended(this.#node, pollMs).catch(() => null);
       // Nobody else ends it before #running has settled: if it runs no more, it ended by itself.
       if (this.#node.process !== null || this.#node.exit === null) return;
       await this.#checkEnd(this.#node.exit);

@@ -32,7 +32,7 @@ export function fullDisk(): Disaster {
       if (node === null) return;
       await cluster.kill(node, stream.pick(["SIGTERM", "SIGKILL"] as const));
       try {
-        struck = { node, disk: await moveToSmallDisk(node), aside: await setAside(node) };
+        struck = { node, disk: await moveToSmallDisk(node), aside: await listRetiredFolders(node) };
       } catch (error) {
         cluster.giveBack(node);
         throw error;
@@ -47,7 +47,7 @@ export function fullDisk(): Disaster {
       struck = null;
       disk.empty();
       await cluster.kill(node);
-      const now = await setAside(node);
+      const now = await listRetiredFolders(node);
       await moveBack(node, disk);
       cluster.giveBack(node);
       const condemned = now.filter((name) => !aside.includes(name));
@@ -73,7 +73,7 @@ const besides = (node: TestNode): string => `${node.dataDir}-besides`;
 
 /** All of it or nothing: when the copy fails, the folder is where it was and nothing is mounted. */
 async function moveToSmallDisk(node: TestNode): Promise<SmallDisk> {
-  const megabytes = roomMegabytes + Math.ceil((3 * bytesOf(node.dataDir)) / 2 ** 20);
+  const megabytes = roomMegabytes + Math.ceil((3 * measureFolder(node.dataDir)) / 2 ** 20);
   await rename(node.dataDir, besides(node));
   let disk: SmallDisk | null = null;
   try {
@@ -96,8 +96,8 @@ async function moveBack(node: TestNode, disk: SmallDisk): Promise<void> {
   await rename(besides(node), node.dataDir);
 }
 
-const setAside = async (node: TestNode): Promise<readonly string[]> =>
+const listRetiredFolders = async (node: TestNode): Promise<readonly string[]> =>
   (await readdir(node.dataDir)).filter((name) => /^retired-|damaged/.test(name));
 
-const bytesOf = (folder: string): number =>
+const measureFolder = (folder: string): number =>
   readdirSync(folder, { recursive: true, encoding: "utf8" }).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);

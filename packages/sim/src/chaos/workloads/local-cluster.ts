@@ -186,10 +186,10 @@ function processesIn(folder: string): readonly number[] {
   const below = `${realpathSync(folder)}/`;
   return namesIn("/proc", /^\d+$/)
     .map(Number)
-    .filter((pid) => `${workingFolderOf(pid)}/`.startsWith(below) && !textIn(`/proc/${pid}/environ`).includes("TERM="));
+    .filter((pid) => `${readWorkingFolder(pid)}/`.startsWith(below) && !textIn(`/proc/${pid}/environ`).includes("TERM="));
 }
 
-function workingFolderOf(pid: number): string {
+function readWorkingFolder(pid: number): string {
   try {
     return readlinkSync(`/proc/${pid}/cwd`);
   } catch {

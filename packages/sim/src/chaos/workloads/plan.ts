@@ -32,7 +32,7 @@ export interface Plan {
 }
 
 /** Consecutive seeds take the members' faults in turn. */
-export function planOf(seed: number): Plan {
+export function drawPlan(seed: number): Plan {
   const stream = makeStream(seed, "workloads");
   const strikes = () => ["kill", "stop", stream.pick(cuts)] as const;
   const fault = (level: AgentFault["level"], more: readonly AgentFault["strike"][]): AgentFault => ({

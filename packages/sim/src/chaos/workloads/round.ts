@@ -23,7 +23,7 @@ export interface Report {
   readonly kept: string | null;
 }
 
-const lookMs = 100;
+const pollMs = 100;
 /** So many writes of a new epoch give an old one the time to show itself. */
 const witnessWrites = 8;
 const member = (node: string): Daemon => ({ role: "member", node });
@@ -52,7 +52,7 @@ export class Round {
       await this.#prepare()
         .then(() => Promise.race([this.#supervise(), this.#suffer()]))
         .catch((error: Error) => this.#findings.push(error.message));
-      return this.#judge();
+      return this.#buildReport();
     } finally {
       this.interrupt();
       await this.#cluster.stop();
@@ -153,7 +153,7 @@ export class Round {
     for (const { node } of daemons) if (this.#held.delete(node)) this.#tell(node, "is back");
   }
 
-  #judge(): Report {
+  #buildReport(): Report {
     const [{ events }, writes] = [this.#cluster, this.#writes()];
     const { violations, moves } = checkWrites(writes);
     const findings = [...violations.map(({ rule, workload, detail }) => `${rule}: ${workload}, ${detail}`), ...this.#findings];
@@ -196,7 +196,7 @@ export class Round {
   }
 
   async #until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    for (const until = performance.now() + patienceMs; !(await holds()); await this.#pause(lookMs))
+    for (const until = performance.now() + patienceMs; !(await holds()); await this.#pause(pollMs))
       if (performance.now() > until) throw new Error(`${what}: not within ${patienceMs / 1_000} s`);
   }
 

@@ -1,7 +1,7 @@
 /** `npm run chaos -- --workloads`: round after round, and their table in docs/evidence/trust.md. */
 import { table, writeBlock } from "../../page.ts";
 import { machineLine } from "../../soak/record.ts";
-import { planOf } from "./plan.ts";
+import { drawPlan } from "./plan.ts";
 import { Round, type Report } from "./round.ts";
 
 export interface WorkloadOptions {
@@ -12,7 +12,7 @@ export interface WorkloadOptions {
   readonly page: boolean;
 }
 
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** Resolves with the exit code. */
 export async function runWorkloadChaos(o: WorkloadOptions, command: string, commit: string): Promise<number> {
@@ -27,9 +27,9 @@ export async function runWorkloadChaos(o: WorkloadOptions, command: string, comm
   const runRounds = async (): Promise<void> => {
     while (performance.now() < until) {
       const [seed, began] = [next++, performance.now()];
-      const round = new Round(planOf(seed));
+      const round = new Round(drawPlan(seed));
       rounds.add(round);
-      say(`seed ${seed} begins`);
+      print(`seed ${seed} begins`);
       const report = await round.run().finally(() => rounds.delete(round));
       if (isInterrupted) return;
       reports.push(report);
@@ -42,21 +42,22 @@ export async function runWorkloadChaos(o: WorkloadOptions, command: string, comm
   const sound = reports.filter(({ findings }) => findings.length === 0).length;
   const summary = `${sound} of ${reports.length} rounds were sound`;
   const origin = `Seeds ${o.seed} to ${next - 1}, commit ${commit}, ${machineLine()}.`;
-  if (o.page) await writeBlock("workload-chaos", command, `${origin}\n\n${table(["", "times"], rowsOf(reports))}\n\n${summary}.`);
-  say(summary);
+  if (o.page)
+    await writeBlock("workload-chaos", command, `${origin}\n\n${table(["", "times"], buildRows(reports))}\n\n${summary}.`);
+  print(summary);
   return sound === reports.length ? 0 : 1;
 }
 
 function tell(seed: number, report: Report, tookMs: number): void {
   const { findings, kept } = report;
-  const counts = rowsOf([report]).map((row) => row.join(": "));
-  say(`${kept === null ? "SOUND" : "BROKEN"} seed ${seed}, ${Math.round(tookMs / 1_000)} s; ${counts.join("; ")}`);
-  for (const finding of findings) say(`BROKEN ${finding}`);
-  if (kept !== null) say(`logs: ${kept}\nthe same faults again: npm run chaos -- --workloads --minutes 0.1 --seed ${seed}`);
+  const counts = buildRows([report]).map((row) => row.join(": "));
+  print(`${kept === null ? "SOUND" : "BROKEN"} seed ${seed}, ${Math.round(tookMs / 1_000)} s; ${counts.join("; ")}`);
+  for (const finding of findings) print(`BROKEN ${finding}`);
+  if (kept !== null) print(`logs: ${kept}\nthe same faults again: npm run chaos -- --workloads --minutes 0.1 --seed ${seed}`);
 }
 
 /** One row for each group of counts. */
-function rowsOf(reports: readonly Report[]): readonly (readonly string[])[] {
+function buildRows(reports: readonly Report[]): readonly (readonly string[])[] {
   const keys = [...new Set(reports.flatMap(({ counts }) => Object.keys(counts)))].toSorted();
   const total = (key: string): string => reports.reduce((sum, { counts }) => sum + (counts[key] ?? 0), 0).toLocaleString("en");
   return [...Map.groupBy(keys, (key) => key.split(": ")[0]!)].map(([group, own]) => [

@@ -8,7 +8,7 @@ import { trafficTopic } from "@aether/core/internal/delivery/routing/traffic";
 import { Entrance } from "@aether/node/internal/agent/delivery/ingress/entrance";
 import type { EntrancePorts } from "@aether/node/internal/agent/delivery/ingress/ports";
 import { byName } from "@aether/core/internal/kernel/world";
-import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, HostWork, WorkHost } from "../cluster/agents/sim-host.ts";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { Equip } from "../workloads/machine.ts";
 import { giveUp } from "../workloads/operator.ts";
@@ -32,7 +32,7 @@ export class Deployments {
     return this.#scene.counts;
   }
 
-  readonly workOf = (box: Box, host: WorkHost, equip?: Equip, checkInstance?: EntrancePorts["checkInstance"]): BoxWork => {
+  readonly workOf = (box: SimHost, host: WorkHost, equip?: Equip, checkInstance?: EntrancePorts["checkInstance"]): HostWork => {
     const { work, topics } = this.#workloads.workOf(box, host, equip);
     const proxy = this.proxies.find((each) => each.box === box) ?? new Proxy(this.#scene, box);
     if (!this.proxies.includes(proxy)) this.proxies.push(proxy);

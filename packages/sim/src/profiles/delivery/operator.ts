@@ -5,7 +5,7 @@ import {
   RevertService,
   ScaleService,
 } from "@aether/core/internal/delivery/application/commands";
-import { rolloutOf } from "@aether/core/internal/delivery/blueprint/strategies";
+import { buildRollout } from "@aether/core/internal/delivery/blueprint/strategies";
 import * as steering from "@aether/core/internal/delivery/deployment/commands";
 import { deploymentsOf } from "@aether/core/internal/delivery/deployment/state";
 import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
@@ -65,7 +65,7 @@ function drawService(name: string, release: number, draw: Stream, mayHaveSecret:
     progress_deadline: 40_000,
   };
   const steps = [20, 50].map((percent) => ({ percent, observe: 3_000 }));
-  const rollout = rolloutOf(
+  const rollout = buildRollout(
     { ...times, steps, batch: 50, min_requests: 20, gate: draw.chance(0.15) },
     draw.pick(Strategy.literals),
   );

@@ -3,7 +3,7 @@ import type { Routing } from "@aether/core/internal/delivery/routing/spec";
 import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/internal/agent/delivery/ingress/ports";
-import type { Box, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, WorkHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import type { Stream } from "../../world/stream.ts";
 
@@ -14,7 +14,7 @@ const instancesOf = (routing: Routing | undefined): readonly string[] =>
 
 /** It outlives its agent's process, but not the boot, nor the time that it was last given. */
 export class Proxy {
-  readonly box: Box;
+  readonly box: SimHost;
   readonly #scene: Scene;
   readonly #draw: Stream;
   #run: { readonly boot: string; readonly series: string; until: number } | null = null;
@@ -24,7 +24,7 @@ export class Proxy {
   #countedAt = 0;
   #slowUntil = 0;
 
-  constructor(scene: Scene, box: Box) {
+  constructor(scene: Scene, box: SimHost) {
     [this.#scene, this.box, this.#draw] = [scene, box, scene.cluster.stream(`deployments/proxy ${box.label}`)];
   }
 

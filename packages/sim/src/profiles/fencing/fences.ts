@@ -3,29 +3,29 @@ import type { FenceEvent } from "@aether/core/internal/fencing/fence/events";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { FencesPlan } from "../../plan/fencing.ts";
-import { machineOf, type Machine } from "../workloads/machine.ts";
+import { findMachine, type Machine } from "../workloads/machine.ts";
 import type { Workloads } from "../workloads/workloads.ts";
 import { injectSilences, strikeLeader } from "./faults.ts";
 import { FenceOperator } from "./operator.ts";
 import { FenceRules } from "./rules.ts";
-import { Switches } from "./switches.ts";
+import { FenceDevices } from "./fence-devices.ts";
 
 export class Fences {
   readonly #scene: Scene;
   readonly #plan: FencesPlan;
   readonly #machines: readonly Machine[];
-  readonly #switches: Switches;
+  readonly #fenceDevices: FenceDevices;
   readonly #operator: FenceOperator;
   readonly #rules: FenceRules;
   #endSilences = (): void => undefined;
 
   constructor({ scene: { cluster, plan: agentsPlan }, machines }: Workloads, plan: FencesPlan) {
     [this.#scene, this.#plan, this.#machines] = [new Scene(cluster, agentsPlan), plan, machines];
-    this.#switches = new Switches(this.#scene, plan, machines);
+    this.#fenceDevices = new FenceDevices(this.#scene, plan, machines);
     this.#operator = new FenceOperator(this.#scene, machines);
     this.#rules = new FenceRules(this.#scene, machines);
     cluster.switchesOf = (process) => (node, level) =>
-      this.#switches.open(process, node, level, () => cluster.observe(() => this.#rules.switchesOff(node)));
+      this.#fenceDevices.open(process, node, level, () => cluster.observe(() => this.#rules.switchesOff(node)));
   }
 
   get counts(): Readonly<Record<string, number>> {
@@ -51,7 +51,7 @@ export class Fences {
     this.#keepUp();
     await must("fences close", () => [
       ...this.#open(),
-      ...this.#switches.inUse.map((node) => `a session at the switch of ${node}`),
+      ...this.#fenceDevices.inUse.map((node) => `a session at the switch of ${node}`),
     ]);
   }
 
@@ -65,7 +65,7 @@ export class Fences {
   #open(): readonly string[] {
     const { rows } = this.#scene;
     return [...rows.all(fences)]
-      .filter(({ id, row }) => row.incarnation === null || machineOf(rows, this.#machines, id)?.box.retired === false)
+      .filter(({ id, row }) => row.incarnation === null || findMachine(rows, this.#machines, id)?.box.retired === false)
       .flatMap(({ id, row }) => (row.state === "closed" ? [] : `that of ${id} is ${row.state}`));
   }
 

@@ -14,7 +14,7 @@ import { isInstalled } from "../../world/names.ts";
 export const isSilent = (row: AgentRow | undefined): boolean => row?.contact === "suspected" || row?.contact === "lost";
 
 /** All that stand against the node's fence. */
-export function holdsOf(rows: World, node: string): readonly Hold[] {
+export function listHolds(rows: World, node: string): readonly Hold[] {
   const isAutomatic = rows.get(fences, node)?.row.cause !== "operator";
   const duty = rows.get(agents, node)?.row.duty;
   const heardIn = rows.get(agents, node)?.row.report?.stamp.epoch.generation;

@@ -3,15 +3,15 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { CancelFence, ConfirmFence, RequestFence } from "@aether/core/internal/fencing/fence/commands";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import { LockFencing, SetFenceLevels, UnlockFencing } from "@aether/core/internal/fencing/levels/commands";
-import type { Level } from "@aether/core/internal/fencing/levels/levels";
+import type { FenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import { fencings } from "@aether/core/internal/fencing/levels/state";
 import type { Scene } from "../cluster/agents/scene.ts";
 import type { FencesPlan } from "../../plan/fencing.ts";
-import { machineOf, type Machine } from "../workloads/machine.ts";
+import { findMachine, type Machine } from "../workloads/machine.ts";
 import { placed } from "../workloads/rows.ts";
 import type { Stream } from "../../world/stream.ts";
-import { holdsOf, isSilent, strandedOn } from "./guards.ts";
-import { bmcOf } from "./switches.ts";
+import { listHolds, isSilent, strandedOn } from "./guards.ts";
+import { bmcOf } from "./fence-devices.ts";
 
 const because = { because: "simulated" };
 const byWatchdog = { type: "lease", by: "watchdog" } as const;
@@ -49,7 +49,7 @@ export class FenceOperator {
     const [{ cluster }, machine] = [this.#scene, this.#machineOf(node)];
     if (machine === undefined) return;
     const [bmc, deadBmc] = [bmcOf(machine.box), bmcOf({ label: `nobody-${node}` })];
-    const choices: readonly (readonly Level[] | null)[] = [
+    const choices: readonly (readonly FenceLevel[] | null)[] = [
       [bmc],
       [deadBmc, bmc],
       null,
@@ -77,7 +77,7 @@ export class FenceOperator {
       if (!wasReplaced && !isPending(id) && !(isDown && strandedOn(rows, id).length > 0)) return [];
       // What is left after a proof has outlasted the lease.
       const isBlocked =
-        ["cancelled", "proven"].includes(this.#stateOf(id)) || holdsOf(rows, id).length > 0 || !this.#canProve(id);
+        ["cancelled", "proven"].includes(this.#stateOf(id)) || listHolds(rows, id).length > 0 || !this.#canProve(id);
       if (wasReplaced || (isBlocked && row.contact === "lost")) this.#confirm(id);
       else if (isBlocked && (row.vacated || !isSilent(row)) && rows.get(fences, id)?.row.cause === "operator")
         cluster.order(CancelFence.of(id, because));
@@ -111,6 +111,6 @@ export class FenceOperator {
   }
 
   #machineOf(node: string): Machine | undefined {
-    return machineOf(this.#scene.rows, this.#machines, node);
+    return findMachine(this.#scene.rows, this.#machines, node);
   }
 }

@@ -5,9 +5,9 @@ import type { FenceEvent } from "@aether/core/internal/fencing/fence/events";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { hold } from "../../checks/violation.ts";
-import { machineOf, type Machine } from "../workloads/machine.ts";
+import { findMachine, type Machine } from "../workloads/machine.ts";
 import { idsOf } from "../workloads/rows.ts";
-import { holdsOf, isSilent, strandedOn } from "./guards.ts";
+import { listHolds, isSilent, strandedOn } from "./guards.ts";
 
 /** An order may cross the entry that withdraws it by the time of a read barrier, on the slowest clock. */
 const crossingMs = 2_100;
@@ -36,7 +36,7 @@ export class FenceRules {
     if (type === "FenceClosed" && this.#pending.has(id)) this.#closedUnproven(id);
     // Other events of the entry may have changed what the guard counts.
     if (event.type === "FenceHeld" && entry.every((other) => other.type !== "FenceClosed") && event.hold !== "quorum")
-      hold(holdsOf(rows, id).includes(event.hold), "a fence is held only by a guard", () => `${id}: ${event.evidence}`);
+      hold(listHolds(rows, id).includes(event.hold), "a fence is held only by a guard", () => `${id}: ${event.evidence}`);
     if (type === "FenceRequested") this.#pending.add(id);
     if (type === "FenceProven" || type === "FenceCancelled" || type === "FenceClosed") this.#pending.delete(id);
   }
@@ -50,7 +50,7 @@ export class FenceRules {
 
   #acts(node: string): void {
     const { rows } = this.#scene;
-    const holds = holdsOf(rows, node);
+    const holds = listHolds(rows, node);
     hold(holds.length === 0, "no fence acts against a guard", () => `${node}: ${holds.join()}`);
     const isWanted = rows.get(fences, node)?.row.cause === "operator" || isSilent(rows.get(agents, node)?.row);
     hold(isWanted && this.#pending.has(node), "a node that is back is left alone", () => node);
@@ -84,6 +84,6 @@ export class FenceRules {
   }
 
   #machineOf(node: string): Machine | undefined {
-    return machineOf(this.#scene.rows, this.#machines, node);
+    return findMachine(this.#scene.rows, this.#machines, node);
   }
 }

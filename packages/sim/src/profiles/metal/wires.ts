@@ -3,7 +3,7 @@ import type { Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { pollMs } from "@aether/core/internal/metal/install-protocol/calls";
 import type { DialEvents } from "@aether/node/internal/agent/ports";
 import type { Call } from "@aether/node/internal/installer/client";
-import { InstallDesk } from "@aether/node/internal/metal/installs/desk";
+import { InstallHandler } from "@aether/node/internal/metal/installs/install-handler";
 import type { Accepted } from "@aether/node/internal/cluster/agent-sessions/hub";
 import type { AgentCertificate } from "@aether/node/internal/cluster/agent-sessions/ports";
 import { Hubs, type Serving } from "../cluster/agents/hubs.ts";
@@ -18,7 +18,7 @@ const unreachable = { rejected: true, reason: "unreachable", message: "no answer
 export class Wires {
   readonly #scene: Scene;
   readonly #hubs: Hubs;
-  readonly #desks = new WeakMap<Serving, InstallDesk>();
+  readonly #handlers = new WeakMap<Serving, InstallHandler>();
   readonly #draw: Stream;
   readonly #faults: number;
 
@@ -46,7 +46,7 @@ export class Wires {
           // A computer that loses power closes nothing.
           const who = { key, address: "192.0.2.1", isOpen: () => isOpen };
           world.after(delayMs, member.process, "call", () => {
-            this.#deskOf(member)
+            this.#handlerFor(member)
               .answer(name, who, body)
               .then(hear, (error: unknown) => this.#scene.cluster.failed(error));
           });
@@ -92,10 +92,10 @@ export class Wires {
     return this.#scene.hasFaults && this.#draw.chance(this.#faults) && this.#scene.count(how) > 0;
   }
 
-  #deskOf(member: Serving): InstallDesk {
+  #handlerFor(member: Serving): InstallHandler {
     const drawNonce = (): string => String(this.#scene.count("nonces")).padStart(32, "0");
-    const desk = this.#desks.get(member) ?? new InstallDesk({ ...member.ports, drawNonce });
-    this.#desks.set(member, desk);
-    return desk;
+    const handler = this.#handlers.get(member) ?? new InstallHandler({ ...member.ports, drawNonce });
+    this.#handlers.set(member, handler);
+    return handler;
   }
 }

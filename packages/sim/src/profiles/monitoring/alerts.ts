@@ -7,7 +7,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { SetReceiver } from "@aether/core/internal/monitoring/receiver/commands";
 import type { Notification } from "@aether/core/internal/monitoring/receiver/text";
 import type { Outcome } from "@aether/node/internal/monitoring/alerts/courier";
-import { judgeControllers } from "@aether/node/internal/monitoring/alerts/judge-controllers";
+import { evaluatorControllers } from "@aether/node/internal/monitoring/alerts/evaluator-controllers";
 import { notifierController } from "@aether/node/internal/monitoring/alerts/notifier";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -28,7 +28,7 @@ export class Alerts {
     this.#telemetry = new Telemetry(this.#scene);
     this.#rules = new AlertRules(this.#scene, this.#telemetry);
     cluster.alertsOf = ({ node, clock, process }, { gateway }) => [
-      ...judgeControllers({
+      ...evaluatorControllers({
         registry: node.build.registry,
         timers: clock,
         samples: this.#telemetry.feedOf(process),

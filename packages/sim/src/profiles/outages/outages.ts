@@ -1,6 +1,6 @@
 /** The outages of a run: gives each box ports, names and secrets, and puts faults and rules together. */
 import { probeTopic, type Probe, type ProbeAnswer } from "@aether/core/internal/delivery/discovery/probe";
-import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, HostWork, WorkHost } from "../cluster/agents/sim-host.ts";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { Deployments } from "../delivery/deployments.ts";
 import type { OutagesPlan } from "../../plan/outages.ts";
@@ -29,7 +29,7 @@ export class Outages {
     return this.#scene.counts;
   }
 
-  readonly workOf = (box: Box, host: WorkHost): BoxWork => {
+  readonly workOf = (box: SimHost, host: WorkHost): HostWork => {
     const site = this.#sites.find((each) => each.box === box) ?? new Site(this.#scene, box);
     if (!this.#sites.includes(site)) this.#sites.push(site);
     const { hooks, equip } = site.open(host, (paths) => fetchSecrets(this.#scene, box, host, paths));

@@ -6,7 +6,7 @@ import { endpoints } from "@aether/core/internal/delivery/discovery/state";
 import { thingsOf } from "@aether/node/internal/agent/delivery/ingress/things";
 import type { Orders } from "@aether/node/internal/agent/ports";
 import { placementsOf } from "@aether/node/internal/agent/workloads/tasks/view";
-import type { Box } from "../cluster/agents/box.ts";
+import type { SimHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { hold } from "../../checks/violation.ts";
 import type { Proxy } from "../delivery/proxy.ts";
@@ -30,7 +30,7 @@ const weighted = (routing: Routing | undefined): readonly Target[] =>
   routing?.sides.flatMap(({ weight, instances }) => (weight > 0 ? instances : [])) ?? [];
 
 /** Undefined unless its agent can act. */
-const ordersOf = ({ agent, process }: Box): Orders | undefined => (process?.paused === false ? agent?.orders : undefined);
+const ordersOf = ({ agent, process }: SimHost): Orders | undefined => (process?.paused === false ? agent?.orders : undefined);
 
 export class OutageRules {
   readonly #scene: Scene;

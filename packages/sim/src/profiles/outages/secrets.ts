@@ -4,7 +4,7 @@ import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { seal, unseal, type SealingKey } from "@aether/node/internal/workloads/secrets/seal";
 import { secretGrants } from "@aether/core/internal/registry";
-import type { Box, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, WorkHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { insist } from "../../cluster/newcomers.ts";
 import type { Running } from "../../cluster/node.ts";
@@ -20,7 +20,7 @@ export function changeSecrets(scene: Scene): void {
 }
 
 /** Any member answers, after a read barrier and by the product's grants. */
-export function fetchSecrets({ cluster }: Scene, box: Box, { clock }: WorkHost, paths: readonly string[]) {
+export function fetchSecrets({ cluster }: Scene, box: SimHost, { clock }: WorkHost, paths: readonly string[]) {
   const outage = (fault: string): FetchedSecret => ({ fault, isOutage: true });
   return new Promise<readonly FetchedSecret[]>((resolve) => {
     const end = (ms: number, answers: readonly FetchedSecret[]): void => void clock.after(ms, () => resolve(answers));

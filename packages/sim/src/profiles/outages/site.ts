@@ -9,7 +9,7 @@ import { withSecrets } from "@aether/node/internal/agent/workloads/resources/sec
 import { TaskSecrets } from "@aether/node/internal/agent/workloads/resources/task-secrets";
 import type { Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
 import type { WorkPorts } from "@aether/node/internal/agent/workloads/tasks/ports";
-import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, HostWork, WorkHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import type { Machine } from "../workloads/machine.ts";
 
@@ -40,7 +40,7 @@ export interface Start {
 }
 
 export class Site {
-  readonly box: Box;
+  readonly box: SimHost;
   readonly host: string;
   /** Of the agent's latest process. */
   directory: Directory | undefined;
@@ -52,7 +52,7 @@ export class Site {
   readonly #disk = new Map<string, unknown>();
   readonly #memories = new Map<string, Map<string, unknown>>();
 
-  constructor(scene: Scene, box: Box) {
+  constructor(scene: Scene, box: SimHost) {
     [this.#scene, this.box, this.host] = [scene, box, `192.0.2.${scene.count("sites")}`];
   }
 
@@ -67,7 +67,7 @@ export class Site {
     const directory = (this.directory = new Directory(() => undefined));
     const file = new EndpointsFile({ ...host, folder }, directory);
     const loaded = Promise.all([holds.load(), file.load()]);
-    const hooks: Omit<BoxWork, "work" | "topics"> = {
+    const hooks: Omit<HostWork, "work" | "topics"> = {
       onHorizon: (horizon) => void (holds.confirm(horizon) && this.#scene.count("portsFreed")),
       onBroadcast: (changes) => {
         this.#learn(changes);

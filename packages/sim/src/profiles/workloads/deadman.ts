@@ -1,7 +1,7 @@
 /** A model of one boot's deadman and watchdog. Both act as late as the proof of the lease allows, on the box's clock. */
 import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
-import type { Box } from "../cluster/agents/box.ts";
+import type { SimHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { hold } from "../../checks/violation.ts";
 import type { Programs } from "./programs.ts";
@@ -16,22 +16,22 @@ export class Deadman {
   /** Tasks whose latest run was ended for lack of a lease. */
   readonly ended = new Set<string>();
   readonly #scene: Scene;
-  readonly #box: Box;
+  readonly #simHost: SimHost;
   readonly #programs: Programs;
   readonly #watchdog: Watchdog;
 
-  constructor(scene: Scene, box: Box, programs: Programs, watchdog: Watchdog) {
-    [this.#scene, this.#box, this.#programs, this.#watchdog] = [scene, box, programs, watchdog];
+  constructor(scene: Scene, box: SimHost, programs: Programs, watchdog: Watchdog) {
+    [this.#scene, this.#simHost, this.#programs, this.#watchdog] = [scene, box, programs, watchdog];
   }
 
   renew(until: number): void {
     if (until <= this.leaseUntil) return;
     this.leaseUntil = until;
-    this.#box.at(until + stopMs - 1, () => this.leaseUntil === until && this.#expire());
+    this.#simHost.at(until + stopMs - 1, () => this.leaseUntil === until && this.#expire());
   }
 
   #expire(): void {
-    const [box, until] = [this.#box, this.leaseUntil];
+    const [box, until] = [this.#simHost, this.leaseUntil];
     if (this.#programs.leased.length === 0) return;
     const { cluster } = this.#scene;
     const couldAct = box.process?.paused === false && cluster.world.now > box.actsSince + stopMs;

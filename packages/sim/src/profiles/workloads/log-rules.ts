@@ -13,7 +13,7 @@ import {
   isWithinQuota,
   mayOverlap,
   memoryOf,
-  outagesOf,
+  countOutages,
   placed,
   serves,
   slotsOf,
@@ -51,7 +51,7 @@ export class LogRules {
 
   #won({ id, placement, bids }: typeof AuctionWon.Type): void {
     const { node } = this.#placement(placement);
-    const best = bids.toSorted((a, b) => (rankOf(id, a) < rankOf(id, b) ? -1 : 1))[0];
+    const best = bids.toSorted((a, b) => (rankKey(id, a) < rankKey(id, b) ? -1 : 1))[0];
     const why = (): string => `${placement} goes to ${node}: ${JSON.stringify(bids)}`;
     hold(best === bids[0] && best?.[0] === node, "a winner follows from its bids", why);
     const [program] = this.#specOf(id).template.command;
@@ -91,7 +91,7 @@ export class LogRules {
       );
     }
     if ((reason === "updated" || reason === "moved") && spec.type === "service" && serves(rows, placement)) {
-      const down = outagesOf(rows, placement.workload, slotsOf(spec));
+      const down = countOutages(rows, placement.workload, slotsOf(spec));
       hold(down <= spec.maxUnavailable, "updates and moves keep the budget", () => `with ${id}, ${down} are down`);
     }
   }
@@ -125,6 +125,6 @@ export class LogRules {
 }
 
 /** The order of docs/concepts/scheduling.md as a text: the lowest wins. */
-const rankOf = (workload: string, [node, score, siblings, margin, neighbours, wear]: Bid): string =>
+const rankKey = (workload: string, [node, score, siblings, margin, neighbours, wear]: Bid): string =>
   [siblings, -score, -(margin ?? -999), neighbours, wear ?? 999].map((value) => 5_000 + value).join() +
   hash("sha256", workload + node);

@@ -1,7 +1,7 @@
 /** What a box has for workloads: records and volumes on its disk, programs, and the product's supervisor in each process of its agent. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
-import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { World } from "@aether/core/internal/kernel/world";
 import { reservedIn } from "@aether/node/internal/agent/workloads/bid/offer";
 import { Uncovered } from "@aether/node/internal/agent/workloads/runtime/guard";
@@ -10,21 +10,21 @@ import { emptyView } from "@aether/node/internal/agent/link/view";
 import type { TaskRecord, WorkPorts } from "@aether/node/internal/agent/workloads/tasks/ports";
 import { Supervisor } from "@aether/node/internal/agent/workloads/tasks/supervisor";
 import { volumeIdsOf } from "@aether/node/internal/agent/workloads/tasks/view";
-import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, HostWork, WorkHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { Deadman, type Watchdog } from "./deadman.ts";
 import { isLeased, Programs } from "./programs.ts";
 import { hasProgram, offerOf } from "./specs.ts";
 
 /** The one that has the name now. */
-export const machineOf = (rows: World, machines: readonly Machine[], node: string): Machine | undefined =>
+export const findMachine = (rows: World, machines: readonly Machine[], node: string): Machine | undefined =>
   machines.find(({ box }) => box.key === rows.get(agents, node)?.row.key);
 
 /** Puts other ports in place of the plain ones. */
 export type Equip = (ports: WorkPorts, machine: Machine) => WorkPorts;
 
 export class Machine {
-  readonly box: Box;
+  readonly box: SimHost;
   readonly programs: Programs;
   readonly records = new Map<string, TaskRecord>();
   readonly volumes = new Set<string>();
@@ -32,7 +32,7 @@ export class Machine {
   readonly #scene: Scene;
   readonly #deadmen = new Map<string, Deadman>();
 
-  constructor(scene: Scene, box: Box) {
+  constructor(scene: Scene, box: SimHost) {
     [this.#scene, this.box, this.programs] = [scene, box, new Programs(scene, box)];
     const draw = scene.cluster.stream(`workloads/watchdog ${box.label}`);
     this.watchdog = draw.chance(0.4) ? undefined : { timeoutMs: draw.pick([2_000, 10_000]), virtual: draw.chance(0.3) };
@@ -45,7 +45,7 @@ export class Machine {
     return deadman;
   }
 
-  supervise(host: WorkHost, beforeStart: (task: Task) => void, equip: Equip = (ports) => ports): BoxWork {
+  supervise(host: WorkHost, beforeStart: (task: Task) => void, equip: Equip = (ports) => ports): HostWork {
     const [{ write }, { deadman, watchdog }] = [host, this];
     const runtime = this.programs.runtimeFor(host, (task) => {
       // The deadman's gate: the agent may have hung since it looked at its lease.
@@ -95,7 +95,7 @@ export class Machine {
     const [{ name, disk }, { cluster, hasFaults }] = [this.box, this.#scene];
     const lacks = announcement.requests.flatMap(({ needs }) => needs).filter((need) => !this.#meets(need));
     const node = { offer: offerOf(name), reserved: reservedIn(disk.view ?? emptyView), limits: {} };
-    const answer = answerOf(announcement, node, Object.fromEntries(lacks.map((need) => [need, "it is not there"])));
+    const answer = buildBidAnswer(announcement, node, Object.fromEntries(lacks.map((need) => [need, "it is not there"])));
     const [draw, odds] = [cluster.stream("workloads/bids"), hasFaults ? (cluster.plan.workloads?.bidFaults ?? 0) : 0];
     const fate = draw.chance(2 * odds) ? draw.pick(["late", "lost"]) : "prompt";
     this.#scene.count(`bids.${fate}`);

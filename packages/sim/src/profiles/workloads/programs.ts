@@ -1,7 +1,7 @@
 /** The programs of one box, and the runtime through which an agent's process sees them. They outlive that process, but not the boot. */
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Observation, Runtime, Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
-import type { Box, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, WorkHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
 import type { Stream } from "../../world/stream.ts";
 
@@ -22,11 +22,11 @@ export class Programs {
   /** The latest of each placement, until the runtime removes it. */
   readonly latest = new Map<string, Program>();
   readonly #scene: Scene;
-  readonly #box: Box;
+  readonly #simHost: SimHost;
   readonly #draw: Stream;
 
-  constructor(scene: Scene, box: Box) {
-    [this.#scene, this.#box] = [scene, box];
+  constructor(scene: Scene, box: SimHost) {
+    [this.#scene, this.#simHost] = [scene, box];
     this.#draw = scene.cluster.stream(`workloads/programs ${box.label}`);
   }
 
@@ -86,7 +86,7 @@ export class Programs {
       stop: async ({ id }, graceMs) => {
         const program = this.latest.get(id);
         if (program === undefined || !this.#runs(program)) return;
-        if (!program.signalled && isLeased(program.task) && clock.now() >= this.#box.jobs.leaseUntil)
+        if (!program.signalled && isLeased(program.task) && clock.now() >= this.#simHost.jobs.leaseUntil)
           this.#scene.count("leaseStops");
         program.signalled = true;
         if (!program.hangs) this.#endIn(this.#draw.around(this.#draw.pick([50, 4_000])), program, 0);
@@ -102,27 +102,27 @@ export class Programs {
   }
 
   #start(task: Task): void {
-    const [{ boot }, hangs] = [this.#box, this.#fails(0.5)];
+    const [{ boot }, hangs] = [this.#simHost, this.#fails(0.5)];
     const program: Program = { task, boot, hangs, exited: Promise.withResolvers(), exit: null, signalled: false };
     this.latest.set(task.id, program);
-    this.#box.tell(`starts ${task.id}`);
+    this.#simHost.tell(`starts ${task.id}`);
     if (this.#fails(1)) this.#endIn(this.#draw.between(0, this.#draw.pick([20, 10_000])), program, 1);
     else if (task.type === "job") this.#endIn(this.#draw.between(0, 5_000), program, 0);
   }
 
   #endIn(ms: number, program: Program, code: number): void {
-    this.#scene.cluster.world.after(ms, this.#box.kernel, "exit", () => this.#end(program, code));
+    this.#scene.cluster.world.after(ms, this.#simHost.kernel, "exit", () => this.#end(program, code));
   }
 
   #end(program: Program, code: number): void {
     if (!this.#runs(program)) return;
-    this.#box.tell(`${program.task.id} exits with ${code}`);
+    this.#simHost.tell(`${program.task.id} exits with ${code}`);
     this.#scene.count(`exit.${code}`);
     program.exited.resolve((program.exit = exitOf(code)));
   }
 
   #runs({ exit, boot }: Program): boolean {
-    return exit === null && boot === this.#box.boot;
+    return exit === null && boot === this.#simHost.boot;
   }
 
   #fails(times: number): boolean {

@@ -52,7 +52,7 @@ export const downOf = (rows: World, workload: string, slots: readonly string[]):
     .filter((all) => all.length > 0 && !all.some((one) => one.ended === null && one.stop === null && serves(rows, one))).length;
 
 /** The same, but those whose volumes are on one draining node count once. */
-export function outagesOf(rows: World, workload: string, slots: readonly string[]): number {
+export function countOutages(rows: World, workload: string, slots: readonly string[]): number {
   const causeOf = (slot: string): string => {
     const node = rows.get(volumes, `${workload}.${slot}.data`)?.row.node;
     return node === undefined || rows.get(agents, node)?.row.duty === "on-duty" ? slot : `drain of ${node}`;

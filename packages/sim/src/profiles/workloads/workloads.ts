@@ -2,7 +2,7 @@
 import { StopWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { auctions } from "@aether/core/internal/workloads/auction/state";
-import type { Box, BoxWork, WorkHost } from "../cluster/agents/box.ts";
+import type { SimHost, HostWork, WorkHost } from "../cluster/agents/sim-host.ts";
 import { reboot } from "../cluster/agents/faults.ts";
 import { Scene } from "../cluster/agents/scene.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -36,7 +36,7 @@ export class Workloads {
     return this.scene.counts;
   }
 
-  readonly workOf = (box: Box, host: WorkHost, equip?: Equip): BoxWork => {
+  readonly workOf = (box: SimHost, host: WorkHost, equip?: Equip): HostWork => {
     const machine = this.machines.find((each) => each.box === box) ?? new Machine(this.scene, box);
     if (!this.machines.includes(machine)) this.machines.push(machine);
     return machine.supervise(
@@ -86,7 +86,7 @@ export class Workloads {
   #committed(events: readonly WorkEvent[], index: number): void {
     const { world } = this.scene.cluster;
     for (const event of events) {
-      this.#lastWrite = { at: world.now, what: `${index} ${event.type} ${event.id} ${detailOf(event)}` };
+      this.#lastWrite = { at: world.now, what: `${index} ${event.type} ${event.id} ${describeEvent(event)}` };
       world.tell("log", this.#lastWrite.what);
       this.scene.count(event.type);
       this.#programRules.committed(event);
@@ -127,7 +127,7 @@ export class Workloads {
   }
 }
 
-function detailOf(event: WorkEvent): string {
+function describeEvent(event: WorkEvent): string {
   if ("others" in event) return event.others.map(({ reason, nodes }) => `${reason}:${nodes}`).join();
   if ("spec" in event) return `${event.spec.replicas} × ${event.spec.template.resources.memoryBytes / 2 ** 30} GiB`;
   if ("state" in event) return `${event.state.phase} ${event.state.message}`;

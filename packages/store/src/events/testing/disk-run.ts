@@ -9,7 +9,7 @@ import { noPacks } from "../pack-list.ts";
 import { restoreSnapshot, snapshotRecords } from "../snapshot-stream.ts";
 import { StateDisk } from "../state-disk.ts";
 import { loadState } from "../state-load.ts";
-import { emptyDisk, headOf } from "../state-meta.ts";
+import { emptyDisk, buildHead } from "../state-meta.ts";
 import { boxRegistry, filled } from "./box-noun.ts";
 import { CrashFolder } from "./crash-folder.ts";
 import { alone, operator } from "./one-member.ts";
@@ -94,7 +94,7 @@ export class DiskRun {
     const db = folder.open();
     const loaded = await loadState(db, boxRegistry, never);
     const state = loaded?.state ?? emptyState(boxRegistry, never);
-    const meta = loaded?.meta ?? { ...headOf(state), generation: 1, disk: emptyDisk };
+    const meta = loaded?.meta ?? { ...buildHead(state), generation: 1, disk: emptyDisk };
     return new DiskRun(folder, state, (immediate) => {
       const timing = { now: () => 0, after: () => () => undefined, immediate };
       return new StateDisk(db, meta, loaded?.packs ?? noPacks(), timing);

@@ -27,7 +27,7 @@ import { openSnapshots } from "../../snapshots.ts";
 import type { Answer, ConsensusPort, EventStore, EventStoreOptions } from "../../types.ts";
 import { encodeEntry } from "../entry-codec.ts";
 import { openEventStoreOn, setAside } from "../open.ts";
-import { openLevelState } from "../state-db.ts";
+import { openLevelDbState } from "../state-db.ts";
 import type { StateDb } from "../state-db.ts";
 import { boxRegistry, filled } from "./box-noun.ts";
 
@@ -138,7 +138,7 @@ export class OneMember implements ConsensusPort {
       },
       ...given,
     };
-    const open = async (dir: string): Promise<StateDb> => (wrapDb ?? ((db) => db))(await openLevelState(dir));
+    const open = async (dir: string): Promise<StateDb> => (wrapDb ?? ((db) => db))(await openLevelDbState(dir));
     this.store = await openEventStoreOn(
       { open, setAside },
       options,

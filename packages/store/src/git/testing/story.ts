@@ -1,5 +1,5 @@
 /** A repository that grows as backups make it grow, for tests and measurements: things as files, of which each commit changes some. */
-import { commitOf, type Oid } from "../object.ts";
+import { encodeCommit, type Oid } from "../object.ts";
 import { Folders } from "../folders.ts";
 import type { Repository } from "../repository.ts";
 import { QuickPack } from "./quick-pack.ts";
@@ -28,7 +28,7 @@ export async function startStory(repository: Repository, files = new Map<string,
       }
       const parents = head === null ? [] : [head];
       const by = "Aether <aether@test>";
-      const commit = writer.add(commitOf({ tree: await folders.write(writer), parents, by, at: ++at, message: `at ${at}` }));
+      const commit = writer.add(encodeCommit({ tree: await folders.write(writer), parents, by, at: ++at, message: `at ${at}` }));
       await writer.finish();
       await repository.moveHead(head, commit);
       head = commit;

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { openLevel } from "../level.ts";
+import { openLevelDb } from "../level-db.ts";
 import { crc32c } from "./crc32c.ts";
 import { readRecords } from "./records.ts";
 
@@ -37,7 +37,7 @@ describe("a write-ahead log written by LevelDB itself", () => {
   /** Twelve writes, of which one spans three of the format's blocks. */
   beforeAll(async () => {
     dir = await mkdtemp(join(tmpdir(), "aether-wal-"));
-    const db = await openLevel(dir, { create: true });
+    const db = await openLevelDb(dir, { create: true });
     for (let write = 0; write < 12; write++) {
       const value = Buffer.alloc(write === 5 ? 70_000 : 300 + write, `value ${write} `);
       await db.batch([{ type: "put", key: Buffer.from([write]), value }], { sync: true });

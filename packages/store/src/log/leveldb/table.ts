@@ -27,7 +27,7 @@ function inspect(file: Buffer): string | undefined {
   for (const span of [metaIndex, index]) if (!holds(file, span)) return `its index at byte ${span.offset} is altered`;
   let next = 0;
   // The meta index names the filter, which lies after the data.
-  for (const span of [...spansOf(file, index), ...spansOf(file, metaIndex), metaIndex, index]) {
+  for (const span of [...parseIndexBlock(file, index), ...parseIndexBlock(file, metaIndex), metaIndex, index]) {
     if (span.offset !== next) return `bytes ${next} to ${span.offset} belong to no block`;
     if (!holds(file, span)) return `the block at byte ${span.offset} is altered`;
     next = span.offset + span.size + trailerBytes;
@@ -46,7 +46,7 @@ function holds(file: Buffer, { offset, size }: Span): boolean {
 }
 
 /** The values of an index: where each block lies. Its entries come before an array of restart points and their count. */
-function spansOf(file: Buffer, { offset, size }: Span): Span[] {
+function parseIndexBlock(file: Buffer, { offset, size }: Span): Span[] {
   const block = file.subarray(offset, offset + size);
   const restarts = block.readUInt32LE(block.length - 4);
   const entries = new VarintReader(block.subarray(0, block.length - 4 - restarts * 4));

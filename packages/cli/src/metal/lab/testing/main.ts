@@ -49,16 +49,16 @@ async function pullCables(page: Tutorial): Promise<void> {
   const boxes = await page.boxes();
   const { instances } = await page.json<WorkloadShown>("aether workload show hello");
   const { box } = boxes.find(({ node }) => node === instances[0]?.node) ?? assert.fail("hello runs on no machine of the lab");
-  for (const card of [1, 2]) {
-    const frames = async () => (await page.boxes()).find((one) => one.box === box)?.ports[2 - card]?.forwarded ?? 0;
-    await page.run(`aether lab link ${box} ${card} down`);
+  for (const nic of [1, 2]) {
+    const frames = async () => (await page.boxes()).find((one) => one.box === box)?.ports[2 - nic]?.forwarded ?? 0;
+    await page.run(`aether lab link ${box} ${nic} down`);
     const before = await frames();
     await waitFor({ what: "the other card takes over", withinMs: 60_000, everyMs: 1_000 }, async () =>
       (await frames()) > before ? { ready: null } : { waiting: "it sends nothing" },
     );
     assert.match((await page.run("aether logs hello")).join("\n"), /listening on port/);
-    await page.run(`aether lab link ${box} ${card} up`);
-    process.stderr.write(`ok  ${box} answers without card ${card}\n`);
+    await page.run(`aether lab link ${box} ${nic} up`);
+    process.stderr.write(`ok  ${box} answers without card ${nic}\n`);
   }
 }
 

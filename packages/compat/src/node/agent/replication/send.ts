@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import type { Source as Writing } from "@aether/node/internal/agent/storage/replication/mirror";
 import type { Records } from "@aether/node/internal/agent/storage/replication/records";
 import { sendFiles } from "@aether/node/internal/agent/storage/replication/send";
-import { markOf } from "@aether/node/internal/agent/storage/drivers/epoch-mark";
+import { readNewestMark } from "@aether/node/internal/agent/storage/drivers/epoch-mark";
 
 export * from "@aether/node/internal/agent/storage/replication/send";
 
@@ -12,6 +12,6 @@ export interface Source extends Writing {
 
 export async function sendCopy(records: Records, source: Source, signal: AbortSignal) {
   if (!existsSync(source.folder)) throw new Error("the volume's data is missing");
-  await records.write("epoch", JSON.stringify(await markOf(source.folder)));
+  await records.write("epoch", JSON.stringify(await readNewestMark(source.folder)));
   return sendFiles(records, source.folder, source, signal);
 }

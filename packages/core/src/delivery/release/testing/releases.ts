@@ -1,8 +1,8 @@
 import { specOf } from "../../../workloads/spec/testing/specs.ts";
-import type { Release } from "../release.ts";
+import type { ServiceRelease } from "../release.ts";
 import type { Rollout } from "../rollout.ts";
 
-export const releaseOf = (number: number): Release => ({
+export const releaseOf = (number: number): ServiceRelease => ({
   number,
   version: `1.${number}`,
   spec: specOf({}, { ports: [{ name: "http", protocol: "http" }], environment: { RELEASE: String(number) } }),

@@ -1,7 +1,7 @@
 /** Turns an ONNX file into a function. Whatever can fail, fails here: a run takes a known time and allocates no tensor. */
 import { operators } from "./operators.ts";
 import { BadModel, Message } from "./protobuf.ts";
-import { checked, float32, readTensor, sizeOf, type Shape, type Tensor } from "./tensor.ts";
+import { checked, float32, readTensor, countElements, type Shape, type Tensor } from "./tensor.ts";
 
 export interface Model {
   /** A dimension with a name, such as the batch, is 1. */
@@ -30,7 +30,7 @@ const weightSlot = (tensor: Tensor): Slot => ({ ...tensor, buffer: tensor.values
 export function loadModel(bytes: Uint8Array): Model {
   if (bytes.length > modelBytesMax) throw new BadModel("is larger than 1 MiB");
   const graph = new Message(bytes).message(7);
-  const nodes = nodesOf(graph);
+  const nodes = readNodes(graph);
   const slots = new Map(graph.messages(5).map((weight) => [weight.text(8), weightSlot(readTensor(weight))]));
   const [inputs, outputs] = [graph.messages(11).filter((input) => !slots.has(input.text(1))), graph.messages(12)];
   if (inputs.length > 1 || outputs.length !== 1)
@@ -40,7 +40,7 @@ export function loadModel(bytes: Uint8Array): Model {
   const allocate = (name: string, shape: Shape, more: number): Slot => {
     cost += more + nodeCost;
     if (!(cost <= costMax)) throw new BadModel(`needs more than ${costMax} operations for one forecast`);
-    const slot = { shape, buffer: new Float32Array(sizeOf(shape)) };
+    const slot = { shape, buffer: new Float32Array(countElements(shape)) };
     slots.set(name, slot);
     return slot;
   };
@@ -50,7 +50,7 @@ export function loadModel(bytes: Uint8Array): Model {
     return slot;
   };
   const given = inputs[0] && inputShape(inputs[0]);
-  const input = given && allocate(inputs[0]?.text(1) ?? "", given, sizeOf(given));
+  const input = given && allocate(inputs[0]?.text(1) ?? "", given, countElements(given));
   const steps = nodes.flatMap((node) => {
     const [name, operator] = [node.text(4), operators.get(node.text(4))];
     const [made = ""] = node.texts(2);
@@ -58,7 +58,7 @@ export function loadModel(bytes: Uint8Array): Model {
     try {
       const read = node.texts(1).map((each) => (each === "" ? undefined : slotOf(each)));
       if (operator === undefined) {
-        slots.set(made, weightSlot(constantOf(attributes)));
+        slots.set(made, weightSlot(readConstant(attributes)));
         return [];
       }
       const step = operator({ inputs: read, attributes });
@@ -81,7 +81,7 @@ export function loadModel(bytes: Uint8Array): Model {
   };
 }
 
-function nodesOf(graph: Message): readonly Message[] {
+function readNodes(graph: Message): readonly Message[] {
   const nodes = graph.messages(1);
   if (nodes.length === 0) throw new BadModel("is not an ONNX file, or has no operators");
   const names = nodes.map((node) => (isStandard(node.text(7)) ? node.text(4) : `${node.text(7)}.${node.text(4)}`));
@@ -102,7 +102,7 @@ function inputShape(info: Message): Shape {
   );
 }
 
-function constantOf(attributes: ReadonlyMap<string, Message>): Tensor {
+function readConstant(attributes: ReadonlyMap<string, Message>): Tensor {
   const [tensor, float, integers] = ["value", "value_float", "value_ints"].map((name) => attributes.get(name));
   if (tensor !== undefined) return readTensor(tensor.message(5));
   if (float !== undefined) return { shape: [], values: Float32Array.of(float.floats(2)[0] ?? 0) };

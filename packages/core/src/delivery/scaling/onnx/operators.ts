@@ -1,6 +1,6 @@
 /** The operators of dense networks, by https://onnx.ai/onnx/operators/. Shapes and costs are known before a run. */
 import { BadModel, type Message } from "./protobuf.ts";
-import { float32, shapeText, sizeOf, type Shape, type Tensor } from "./tensor.ts";
+import { float32, shapeText, countElements, type Shape, type Tensor } from "./tensor.ts";
 
 export interface Call {
   /** Undefined where an optional one is left out. */
@@ -23,7 +23,7 @@ const floatOf = ({ attributes }: Call, name: string, otherwise: number): number 
 const integerOf = ({ attributes }: Call, name: string, otherwise: number): number =>
   attributes.has(name) ? (attributes.get(name)?.integer(3) ?? 0) : otherwise;
 
-function shapeOf({ inputs }: Call, at: number): Shape {
+function inputShape({ inputs }: Call, at: number): Shape {
   const input = inputs[at];
   if (input === undefined) throw new BadModel("lacks an input");
   if (input.isIndex) throw new BadModel("computes with integers");
@@ -31,7 +31,7 @@ function shapeOf({ inputs }: Call, at: number): Shape {
 }
 
 /** The second input, which older opsets give as an attribute. */
-function indicesOf({ inputs, attributes }: Call, name: string): readonly number[] | undefined {
+function readIndices({ inputs, attributes }: Call, name: string): readonly number[] | undefined {
   if (inputs[1] === undefined) return attributes.get(name)?.integers(8);
   if (!inputs[1].isIndex) throw new BadModel(`computes its ${name} in a run`);
   return [...(inputs[1].values ?? none)];
@@ -40,8 +40,12 @@ function indicesOf({ inputs, attributes }: Call, name: string): readonly number[
 const eachValue =
   (make: (call: Call) => (x: number) => number): Operator =>
   (call) => {
-    const [shape, of] = [shapeOf(call, 0), make(call)];
-    return { shape, cost: 20 * sizeOf(shape), run: ([x = none], output) => x.forEach((value, at) => (output[at] = of(value))) };
+    const [shape, of] = [inputShape(call, 0), make(call)];
+    return {
+      shape,
+      cost: 20 * countElements(shape),
+      run: ([x = none], output) => x.forEach((value, at) => (output[at] = of(value))),
+    };
   };
 const unary = (of: (x: number) => number): Operator => eachValue(() => of);
 
@@ -69,7 +73,7 @@ function placeIn(from: Shape, to: Shape, at: number): number {
 const folded =
   (of: (a: number, b: number) => number, least = 2): Operator =>
   (call) => {
-    const shapes = Array.from({ length: Math.max(least, call.inputs.length) }, (_, at) => shapeOf(call, at));
+    const shapes = Array.from({ length: Math.max(least, call.inputs.length) }, (_, at) => inputShape(call, at));
     if (call.attributes.has("axis")) throw new BadModel("broadcasts as before opset 7");
     const shape = broadcast(shapes);
     const run: Step["run"] = (inputs, output) => {
@@ -79,7 +83,7 @@ const folded =
           output[at] = which === 0 ? value : of(output[at] ?? 0, value);
         }
     };
-    return { shape, cost: 10 * (shape.length + 1) * shapes.length * sizeOf(shape), run };
+    return { shape, cost: 10 * (shape.length + 1) * shapes.length * countElements(shape), run };
   };
 
 /** alpha × A × B, where A has `rows` × `inner` values and B `inner` × `columns`; a transposed one is stored the other way round. */
@@ -98,7 +102,7 @@ function product(rows: number, inner: number, columns: number, transA = false, t
 const cannotMultiply = (a: Shape, b: Shape): BadModel => new BadModel(`cannot multiply ${shapeText(a)} by ${shapeText(b)}`);
 
 const gemm: Operator = (call) => {
-  const [a, b, c] = [shapeOf(call, 0), shapeOf(call, 1), call.inputs[2] && shapeOf(call, 2)];
+  const [a, b, c] = [inputShape(call, 0), inputShape(call, 1), call.inputs[2] && inputShape(call, 2)];
   const [transA, transB, beta] = [
     integerOf(call, "transA", 0) !== 0,
     integerOf(call, "transB", 0) !== 0,
@@ -107,7 +111,8 @@ const gemm: Operator = (call) => {
   const [[rows = 0, inner = 0], [innerOfB, columns = 0]] = [transA ? a.toReversed() : a, transB ? b.toReversed() : b];
   if (a.length !== 2 || b.length !== 2 || inner !== innerOfB) throw cannotMultiply(a, b);
   const [shape, multiply] = [[rows, columns], product(rows, inner, columns, transA, transB, floatOf(call, "alpha", 1))];
-  if (c !== undefined && sizeOf(broadcast([shape, c])) !== rows * columns) throw new BadModel(`has a bias of ${shapeText(c)}`);
+  if (c !== undefined && countElements(broadcast([shape, c])) !== rows * columns)
+    throw new BadModel(`has a bias of ${shapeText(c)}`);
   const run: Step["run"] = (inputs, output) => {
     multiply(inputs, output);
     if (c !== undefined) output.forEach((sum, at) => (output[at] = sum + beta * (inputs[2]?.[placeIn(c, shape, at)] ?? 0)));
@@ -117,20 +122,21 @@ const gemm: Operator = (call) => {
 
 /** Not a stack of matrices on the right. */
 const matMul: Operator = (call) => {
-  const [a, b] = [shapeOf(call, 0), shapeOf(call, 1)];
+  const [a, b] = [inputShape(call, 0), inputShape(call, 1)];
   const [inner, columns = 1] = b;
   if (inner === undefined || b.length > 2 || a.at(-1) !== inner) throw cannotMultiply(a, b);
-  const rows = sizeOf(a) / inner;
+  const rows = countElements(a) / inner;
   return { shape: [...a.slice(0, -1), ...b.slice(1)], cost: rows * columns * (inner + 10), run: product(rows, inner, columns) };
 };
 
 const reshaped =
   (to: (shape: Shape, call: Call) => Shape): Operator =>
   (call) => {
-    const from = shapeOf(call, 0);
+    const from = inputShape(call, 0);
     const shape = to(from, call);
-    if (sizeOf(shape) !== sizeOf(from)) throw new BadModel(`cannot turn ${shapeText(from)} into ${shapeText(shape)}`);
-    return { shape, cost: sizeOf(shape), run: ([x = none], output) => output.set(x) };
+    if (countElements(shape) !== countElements(from))
+      throw new BadModel(`cannot turn ${shapeText(from)} into ${shapeText(shape)}`);
+    return { shape, cost: countElements(shape), run: ([x = none], output) => output.set(x) };
   };
 const fromStart = (axes: readonly number[], rank: number): ReadonlySet<number> =>
   new Set(axes.map((axis) => (axis < 0 ? axis + rank : axis)));
@@ -172,18 +178,18 @@ export const operators: ReadonlyMap<string, Operator> = new Map(
     }),
     Flatten: reshaped((shape, call) => {
       const axis = integerOf(call, "axis", 1);
-      return [sizeOf(shape.slice(0, axis)), sizeOf(shape.slice(axis))];
+      return [countElements(shape.slice(0, axis)), countElements(shape.slice(axis))];
     }),
     Reshape: reshaped((shape, call) => {
-      const asked = (indicesOf(call, "shape") ?? []).map((length, at) => (length === 0 ? (shape[at] ?? 0) : length));
-      return asked.map((length) => (length === -1 ? sizeOf(shape) / -sizeOf(asked) : length));
+      const asked = (readIndices(call, "shape") ?? []).map((length, at) => (length === 0 ? (shape[at] ?? 0) : length));
+      return asked.map((length) => (length === -1 ? countElements(shape) / -countElements(asked) : length));
     }),
     Squeeze: reshaped((shape, call) => {
-      const axes = indicesOf(call, "axes");
+      const axes = readIndices(call, "axes");
       return shape.filter((length, at) => (axes === undefined ? length !== 1 : !fromStart(axes, shape.length).has(at)));
     }),
     Unsqueeze: reshaped((shape, call) => {
-      const [axes, rest] = [indicesOf(call, "axes") ?? [], [...shape]];
+      const [axes, rest] = [readIndices(call, "axes") ?? [], [...shape]];
       const added = fromStart(axes, shape.length + axes.length);
       return Array.from({ length: shape.length + axes.length }, (_, at) => (added.has(at) ? 1 : (rest.shift() ?? 0)));
     }),

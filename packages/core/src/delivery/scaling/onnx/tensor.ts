@@ -14,7 +14,7 @@ export interface Tensor {
 export const [float32, int64] = [1, 7];
 const rankMax = 8;
 
-export const sizeOf = (shape: Shape): number => shape.reduce((size, length) => size * length, 1);
+export const countElements = (shape: Shape): number => shape.reduce((size, length) => size * length, 1);
 export const shapeText = (shape: Shape): string => `[${shape.slice(0, rankMax).join(", ")}]`;
 
 export function checked(shape: Shape): Shape {
@@ -30,12 +30,13 @@ export function readTensor(proto: Message): Tensor {
   if (type !== float32 && type !== int64) throw new BadModel("has weights that are not float32");
   const [raw] = proto.bytes(9);
   const values =
-    type === float32 ? proto.floats(raw === undefined ? 4 : 9) : Float32Array.from(raw ? int64sOf(raw) : proto.integers(7));
-  if (values.length !== sizeOf(shape)) throw new BadModel(`has ${values.length} weights for the shape ${shapeText(shape)}`);
+    type === float32 ? proto.floats(raw === undefined ? 4 : 9) : Float32Array.from(raw ? decodeInt64s(raw) : proto.integers(7));
+  if (values.length !== countElements(shape))
+    throw new BadModel(`has ${values.length} weights for the shape ${shapeText(shape)}`);
   return type === float32 ? { shape, values } : { shape, values, isIndex: true };
 }
 
-function int64sOf(raw: Uint8Array): number[] {
+function decodeInt64s(raw: Uint8Array): number[] {
   if (raw.length > 8 * rankMax) throw new BadModel("has weights that are not float32");
   const view = new DataView(raw.buffer, raw.byteOffset, raw.length);
   return Array.from({ length: Math.floor(raw.length / 8) }, (_, at) => Number(view.getBigInt64(8 * at, true)));

@@ -6,11 +6,11 @@ import { isRejection, type Command } from "../../../kernel/command.ts";
 import { fences } from "../../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../../../kernel/plain-world.ts";
-import { instances, type InstanceRow } from "../../../cluster/cloud-instance/state.ts";
+import { cloudInstances, type CloudInstanceRow } from "../../../cluster/cloud-instance/state.ts";
 import type { NodeRow } from "../../../cluster/member/state.ts";
 import { registry } from "../../../registry.ts";
 import { clusterId, firstMembers, memberOf, operator } from "../../../testing/rules-bench.ts";
-import type { Act, Call, FleetSettings, Observation } from "../plan.ts";
+import type { Act, Call, ProvisioningSettings, Observation } from "../plan.ts";
 import { byName } from "../../../kernel/world.ts";
 
 export interface Machine {
@@ -40,7 +40,7 @@ export class ModelledCloud {
   /** How long reads do not show what was made. */
   lagMs = 0;
   readonly faults: string[] = [];
-  readonly settings: FleetSettings = { zones: ["a", "b", "c"], sizes: ["s", "m"], healAfterMs: 120_000 };
+  readonly settings: ProvisioningSettings = { zones: ["a", "b", "c"], sizes: ["s", "m"], healAfterMs: 120_000 };
   /** Nodes that nobody can reach though their machines run. */
   readonly cutOff = new Set<string>();
   /** Those among them whose daemons show their certificate when they are dialled. */
@@ -74,8 +74,8 @@ export class ModelledCloud {
     return null;
   }
 
-  rowOf(node: string): InstanceRow | undefined {
-    return this.world.get(instances, node)?.row;
+  rowOf(node: string): CloudInstanceRow | undefined {
+    return this.world.get(cloudInstances, node)?.row;
   }
 
   nodes(): readonly NodeRow[] {

@@ -4,7 +4,7 @@ import type { Rejection } from "../../../kernel/command.ts";
 import type { Identity } from "../../../kernel/event.ts";
 import { operator, type Done, type RulesBench } from "../../../testing/rules-bench.ts";
 import { ApplyFleet } from "../commands.ts";
-import type { Fleet } from "../kinds.ts";
+import type { FleetSpec } from "../kinds.ts";
 import { planFleet } from "../plan.ts";
 import { parseDocument, readFleet } from "../read.ts";
 
@@ -15,7 +15,7 @@ export function faultsIn(text: string): readonly string[] {
 }
 
 /** Throws on a fault. */
-export function fleetIn(text: string): Fleet {
+export function fleetIn(text: string): FleetSpec {
   const document = parseDocument("f", text);
   const { fleet, faults } = "tree" in document ? readFleet([document]) : { fleet: {}, faults: [document] };
   if (faults.length > 0) throw new Error(JSON.stringify(faults));

@@ -14,8 +14,8 @@ import { registry } from "../../../registry.ts";
 import { memberOf, operator, readyCluster, type Done, type RulesBench } from "../../../testing/rules-bench.ts";
 import * as commands from "../commands.ts";
 import { machineController } from "../controller.ts";
-import { Draft } from "../draft.ts";
-import { orderOf, type NextOrder } from "../orders.ts";
+import { MachineTx } from "../transaction.ts";
+import { nextOrder, type NextOrder } from "../orders.ts";
 import type { MachineShown } from "../shapes.ts";
 import { showMachine } from "../show.ts";
 import { machines, type MachineRow } from "../state.ts";
@@ -143,7 +143,7 @@ export class Box {
   }
 
   get order(): NextOrder {
-    return orderOf(Draft.toRead(this.#b.world, this.name, this.#b.now));
+    return nextOrder(MachineTx.toRead(this.#b.world, this.name, this.#b.now));
   }
 
   get #ofPlan() {

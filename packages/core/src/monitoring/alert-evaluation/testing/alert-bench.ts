@@ -3,7 +3,7 @@ import { defaultProfile, type Profile } from "../../../kernel/labels.ts";
 import { AgentAdmitted, AgentJoined, AgentLost, AgentReturned } from "../../../cluster/agent/events.ts";
 import { SetAlertRule } from "../../alert-rule/commands.ts";
 import type { RuleSettings } from "../../alert-rule/events.ts";
-import { conditionsOf } from "../../alert-rule/rules.ts";
+import { collectConditions } from "../../alert-rule/rules.ts";
 import { alertExpiry } from "../../alert/decide.ts";
 import { showFiring } from "../../alert/show.ts";
 import type { Command, Decision } from "../../../kernel/command.ts";
@@ -12,7 +12,7 @@ import type { World } from "../../../kernel/world.ts";
 import { registry } from "../../../registry.ts";
 import { measureNames, roundMs, type Measures } from "../../telemetry/measures.ts";
 import { memberOf, operator, readyCluster } from "../../../testing/rules-bench.ts";
-import { Judge } from "../judge.ts";
+import { AlertEvaluator } from "../evaluator.ts";
 
 const unknown = Object.fromEntries(measureNames.map((name) => [name, null])) as Measures;
 export const minutes = (count: number): number => count * 60_000;
@@ -113,8 +113,8 @@ export class AlertBench {
     for (const { type, id } of events) this.#changed.add(`${registry.nounOf(type)?.name}/${id}`);
   }
 
-  #newJudge(): Judge {
+  #newJudge(): AlertEvaluator {
     const counting: World = { ...this.world, get: (table, id) => (this.reads++, this.world.get(table, id)) };
-    return new Judge(counting, conditionsOf(registry.nouns));
+    return new AlertEvaluator(counting, collectConditions(registry.nouns));
   }
 }

@@ -13,7 +13,7 @@ import { Directory } from "../dns/directory.ts";
 import { hostsText } from "../dns/hosts-file.ts";
 import { checkInstance } from "../../workloads/resources/health-check.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { addressFor, checkedOf, forwardsOf, newBinding, withPorts } from "./bindings.ts";
+import { addressFor, listCheckedInstances, buildForwards, newBinding, withPorts } from "./bindings.ts";
 import { drain } from "./drain.ts";
 
 const host = "127.0.0.1";
@@ -81,7 +81,7 @@ it.each([
   const names = ["stable", "candidate"];
   const row = rowOf(80, { sides: names.map((workload, at) => ({ workload, weight: weights[at]! })) });
   const binding = { ...newBinding("key", "nat", taskOf(), "api"), relayPorts: { "80/tcp": 32_001 } };
-  const [forward] = forwardsOf(binding, row, "nat", (name) =>
+  const [forward] = buildForwards(binding, row, "nat", (name) =>
     ready.includes(name) ? [endpointOf("a.0.a", endpointRow(names.indexOf(name) + 1))] : [],
   );
   expect(forward?.sides.flatMap(({ instances }) => instances.map(({ port }) => port))).toEqual(ports);
@@ -93,7 +93,7 @@ it("a number leads to each release's own port, when a release has changed their 
   const row = rowOf(0, { ports, sides: ["stable", "candidate"].map((workload) => ({ workload, weight: 5_000 })) });
   const own = { stable: [port("api", 1), port("admin", 2)], candidate: [port("admin", 3), port("api", 4)] };
   const binding = { ...newBinding("key", "nat", taskOf(), "api"), relayPorts: { "8000/tcp": 32_001, "8001/tcp": 32_002 } };
-  const forwards = forwardsOf(binding, row, "nat", (name) => [
+  const forwards = buildForwards(binding, row, "nat", (name) => [
     endpointOf("a.0.a", { ...endpointRow(0), ports: own[name as keyof typeof own] }),
   ]);
   expect(forwards.map(({ sides }) => sides.map(({ instances }) => instances[0]?.port))).toEqual([
@@ -111,8 +111,8 @@ it("a node without a leader checks with the release's headers, and leaves out th
   const log = { info: () => undefined, warn: () => undefined };
   const checks = new InstanceChecks({ clock: { now: () => 100 * performance.now() }, log, checkInstance });
   const served = (listed: typeof all) => {
-    const failing = new Set(checks.failing(checkedOf(row, () => all)).map(({ id }) => id));
-    return forwardsOf(binding, row, "nat", () => listed, failing)[0]?.sides[0]?.instances.map(({ port }) => port);
+    const failing = new Set(checks.failing(listCheckedInstances(row, () => all)).map(({ id }) => id));
+    return buildForwards(binding, row, "nat", () => listed, failing)[0]?.sides[0]?.instances.map(({ port }) => port);
   };
   await expect.poll(() => served(all), { timeout: 20_000 }).toEqual(ports.slice(0, 1));
   expect(served(all.slice(1))).toEqual(ports.slice(1));

@@ -98,7 +98,7 @@ export function addressFor(task: Pick<Task, "template">, binding: Binding, row: 
 type InstancesOf = (workload: string) => readonly Endpoint[];
 
 /** Each instance with the check of its own release. */
-export function checkedOf(row: AddressRow | undefined, instancesOf: InstancesOf): readonly Checked[] {
+export function listCheckedInstances(row: AddressRow | undefined, instancesOf: InstancesOf): readonly Checked[] {
   return (row?.sides ?? []).flatMap(({ workload, check }) =>
     instancesOf(workload).flatMap(({ id, host, ports }) => {
       const port = ports.find(({ name, protocol }) => (check === undefined ? protocol !== "udp" : name === check.port))?.port;
@@ -108,7 +108,7 @@ export function checkedOf(row: AddressRow | undefined, instancesOf: InstancesOf)
 }
 
 /** `failing`: ids of instances to leave out, unless none would be left: then the fault may be the check's or this node's. */
-export function forwardsOf(
+export function buildForwards(
   binding: Binding,
   row: AddressRow | undefined,
   means: Means,

@@ -14,7 +14,7 @@ const timesMs = { look: 200, unlist: 5_000, quiet: 1_000 };
 /** ESTABLISHED, SYN_RECV and CLOSE_WAIT in the kernel's tcp_states.h: an answer may still be due. */
 const openStates = new Set(["01", "03", "08"]);
 
-interface Surroundings {
+interface DrainContext {
   /** The lasting addresses that may lead to the task. */
   readonly rows: () => readonly AddressRow[];
   readonly directory: Directory;
@@ -23,7 +23,7 @@ interface Surroundings {
 }
 
 /** Resolves when the task may be stopped. A service's last instance is not drained: that would only lengthen the outage. */
-export async function drain(task: Task, { rows, directory, cgroups, isOver }: Surroundings): Promise<void> {
+export async function drain(task: Task, { rows, directory, cgroups, isOver }: DrainContext): Promise<void> {
   const began = performance.now();
   const until = began + Math.max(...rows().map(({ drainMs }) => drainMs));
   const hasOthers = (): boolean =>
@@ -34,7 +34,7 @@ export async function drain(task: Task, { rows, directory, cgroups, isOver }: Su
   for (; performance.now() < until && !isOver(); await sleep(timesMs.look)) {
     const isListed = directory.things.has(`endpoint/${task.id}`) && performance.now() - began < timesMs.unlist;
     if (!isListed && !hasOthers()) return;
-    const peers = await peersOf(task, cgroups);
+    const peers = await listPeers(task, cgroups);
     // A short connection between two looks may have left one that waits to be forgotten.
     if (isListed || peers.some(({ peer, isOpen }) => isOpen || !known.has(peer))) usedAt = performance.now();
     else if (performance.now() - usedAt >= timesMs.quiet) return;
@@ -48,11 +48,11 @@ interface Peer {
 }
 
 /** The TCP connections to the task's ports. Those of a container are in its own network namespace. */
-async function peersOf(task: Task, cgroups: readonly string[]): Promise<readonly Peer[]> {
-  const namespaceOf = (pid: number): Promise<string> => readlink(`/proc/${pid}/ns/net`).catch(() => "");
+async function listPeers(task: Task, cgroups: readonly string[]): Promise<readonly Peer[]> {
+  const readNamespace = (pid: number): Promise<string> => readlink(`/proc/${pid}/ns/net`).catch(() => "");
   const pids = new Map<string, number>();
   for (const pid of [...(task.template.kind === "container" ? cgroups.flatMap(pidsIn) : []), process.pid])
-    pids.set(await namespaceOf(pid), pid);
+    pids.set(await readNamespace(pid), pid);
   pids.delete("");
   const found = Array.from(pids.values(), async (pid) => {
     const ports = task.template.ports.map(({ name, to }) => (pid === process.pid ? undefined : to) ?? task.ports[name] ?? 0);

@@ -2,7 +2,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { ProxyFolder } from "../ingress/proxy-folder.ts";
-import { obstacleOf, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Forward } from "./table.ts";
 
@@ -42,13 +42,13 @@ export class Kernel {
   lackOfNat(host: string): Promise<string | null> {
     const sides = [{ workload: "", weight: 1, instances: [{ host, port: 1 }] }];
     const sample = { service: "", host, port: 1, relayPort: 1, protocol: "tcp", isDirect: true, subnets: [], sides } as const;
-    this.#folder.write(rulesFile, rulesOf(tableOf(this.#folder.path), [host], [sample]));
-    return obstacleOf(tool("nft", "--check", "--file", this.#folder.pathOf(rulesFile)));
+    this.#folder.write(rulesFile, renderRules(tableOf(this.#folder.path), [host], [sample]));
+    return failureMessage(tool("nft", "--check", "--file", this.#folder.pathOf(rulesFile)));
   }
 
   /** One transaction. Open connections keep their instance. */
   async translate(hosts: readonly string[], forwards: readonly Forward[]): Promise<void> {
-    const rules = rulesOf(tableOf(this.#folder.path), hosts, forwards);
+    const rules = renderRules(tableOf(this.#folder.path), hosts, forwards);
     if (rules === this.#rules) return;
     this.#folder.write(rulesFile, rules);
     await tool("nft", "--file", this.#folder.pathOf(rulesFile));
@@ -89,14 +89,14 @@ export async function clearStaleTables({ path }: ProxyFolder): Promise<void> {
   }
 }
 
-const deleteTable = (name: string) => obstacleOf(tool("nft", "delete", "table", "ip", name));
+const deleteTable = (name: string) => failureMessage(tool("nft", "delete", "table", "ip", name));
 
 async function unroute(hosts: readonly string[]): Promise<void> {
   for (const host of hosts) await route("delete", host).catch(tolerate(/No such process|not permitted|not installed/));
 }
 
 /** Only addresses and numbers get into the text. Chains of the type nat see only a connection's first packet. */
-function rulesOf(table: string, hosts: readonly string[], forwards: readonly Forward[]): string {
+function renderRules(table: string, hosts: readonly string[], forwards: readonly Forward[]): string {
   const all = `{ ${hosts.join(", ")} }`;
   const ofContainers = forwards.filter(({ subnets }) => subnets.length > 0);
   // Any other port would lead to a program that listens on all of the node's addresses. At port 1 nothing does, so the kernel refuses.

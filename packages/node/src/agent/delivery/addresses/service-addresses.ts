@@ -8,9 +8,18 @@ import type { ProxyFolder } from "../ingress/proxy-folder.ts";
 import { addressesFile, type AgentFolder } from "../../folder.ts";
 import type { Directory } from "../dns/directory.ts";
 import type { ServiceAddress, Task } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf } from "../../workloads/runtime/tool.ts";
+import { failureMessage } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { addressFor, checkedOf, forwardsOf, keyOf, newBinding, withPorts, type Binding, type Means } from "./bindings.ts";
+import {
+  addressFor,
+  listCheckedInstances,
+  buildForwards,
+  keyOf,
+  newBinding,
+  withPorts,
+  type Binding,
+  type Means,
+} from "./bindings.ts";
 import { addressFolder, clearAddresses, clearStaleTables, Kernel } from "./kernel.ts";
 import { applyToRelay, readRelay } from "./relay-process.ts";
 import { relayFlag } from "./table.ts";
@@ -36,7 +45,7 @@ interface Stored {
   readonly things: Readonly<Record<string, unknown>>;
 }
 
-const lookMs = 500;
+const pollMs = 500;
 
 export class ServiceAddresses {
   readonly #o: AddressOptions;
@@ -147,7 +156,7 @@ export class ServiceAddresses {
   async #apply(): Promise<void> {
     if (this.#isClosed) return;
     const faults = await this.#forward().catch((error: unknown) => [reasonOf(error)]);
-    const unsaved = await obstacleOf(this.#save());
+    const unsaved = await failureMessage(this.#save());
     const fault = [...faults, unsaved ?? []].flat().join("; ");
     if (fault !== "" && fault !== this.#fault) this.#o.log.warn("service-address-failed", { why: fault });
     this.#fault = fault;
@@ -166,7 +175,7 @@ export class ServiceAddresses {
     for (const [key, binding] of this.#bindings)
       this.#bindings.set(key, await withPorts(binding, this.#rowOf(binding), means, [...this.#bindings.values()]));
     const forwards = [...this.#bindings.values()].flatMap((binding) =>
-      forwardsOf(
+      buildForwards(
         binding,
         this.#rowOf(binding),
         means,
@@ -201,7 +210,7 @@ export class ServiceAddresses {
   async #probe(task: Task): Promise<Means> {
     if (process.getuid?.() !== 0) return "loopback";
     const { host } = newBinding(this.#o.key, "nat", task, task.template.uses?.[0] ?? "");
-    const lackOfRoutes = await obstacleOf(this.#kernel.route([host]));
+    const lackOfRoutes = await failureMessage(this.#kernel.route([host]));
     const lack = lackOfRoutes ?? (await this.#kernel.lackOfNat(host));
     if (lack === null) return clearStaleTables(this.#folder).then(() => "nat");
     this.#o.log.warn("service-address-without-nftables", { why: lack, next: "all connections to services pass the relay" });
@@ -210,8 +219,8 @@ export class ServiceAddresses {
 
   async #subnetsOf({ template, tenant }: Task): Promise<readonly string[]> {
     if (template.kind !== "container" || this.#means === "loopback") return [];
-    const { subnetsOf } = await import("../../workloads/runtime/container/networks.ts");
-    return (await subnetsOf(tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
+    const { readSubnets } = await import("../../workloads/runtime/container/networks.ts");
+    return (await readSubnets(tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
   }
 
   #warnOfPort(binding: Binding, { ports }: ServiceAddress): void {
@@ -224,11 +233,11 @@ export class ServiceAddresses {
 
   #watch(): void {
     const all = (this.#o.isCutOff() ? [...this.#bindings.values()] : []).flatMap((binding) =>
-      checkedOf(this.#rowOf(binding), (workload) => this.#o.directory.instancesOf(workload, binding.tenant)),
+      listCheckedInstances(this.#rowOf(binding), (workload) => this.#o.directory.instancesOf(workload, binding.tenant)),
     );
     const before = this.#failing;
     this.#failing = new Set(this.#checks.failing(all).map(({ id }) => id));
     if (!isDeepStrictEqual(before, this.#failing)) this.changed();
-    if (!this.#isClosed) this.#timer = setTimeout(() => this.#watch(), lookMs).unref();
+    if (!this.#isClosed) this.#timer = setTimeout(() => this.#watch(), pollMs).unref();
   }
 }

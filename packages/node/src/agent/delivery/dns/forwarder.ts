@@ -5,7 +5,7 @@ import { on, once } from "node:events";
 import { connect, isIPv6 } from "node:net";
 import { addressText, type HostPort } from "@aether/core/internal/kernel/address";
 import { emptyAnswer, type Query } from "./respond.ts";
-import { flags, framed, headerBytes, messagesOf, rcodes, words } from "./wire.ts";
+import { flags, framed, headerBytes, readMessages, rcodes, words } from "./wire.ts";
 
 /** The next resolver is asked after `nextMs`, while the earlier ones may still answer. glibc waits 5 s. */
 const defaultTimes = { nextMs: 1_000, allMs: 4_500 };
@@ -96,7 +96,7 @@ async function askByUdp(query: Query, { host, port }: HostPort, signal: AbortSig
 async function askByTcp(query: Query, upstream: HostPort, signal: AbortSignal): Promise<Buffer | null> {
   const socket = connect({ ...upstream, signal });
   socket.write(framed(query.bytes));
-  for await (const answer of messagesOf(socket)) return isAnswerTo(query, answer) ? answer : null;
+  for await (const answer of readMessages(socket)) return isAnswerTo(query, answer) ? answer : null;
   return null;
 }
 

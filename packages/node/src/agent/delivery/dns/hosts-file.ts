@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { withResolver } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { writeInPlace } from "./mounted-file.ts";
 
@@ -28,5 +28,5 @@ export function writeHostsFile({ folder, hosts = {} }: Pick<Task, "folder" | "ho
 export function lackOfHostsMount(path: string): Promise<string | null> {
   const resolver = { address: "", nameservers: [], files: { [etcHosts]: path } };
   const [program = "", ...words] = withResolver({ resolver }, ["/bin/sh", "-c", `[ "$0" -ef ${etcHosts} ]`, path]);
-  return obstacleOf(runTool(program, words, { timeout: 20_000 }));
+  return failureMessage(runTool(program, words, { timeout: 20_000 }));
 }

@@ -5,7 +5,7 @@ import { createServer, type Socket } from "node:net";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { Forwarder } from "./forwarder.ts";
 import { respond, type Transport } from "./respond.ts";
-import { framed, messagesOf } from "./wire.ts";
+import { framed, readMessages } from "./wire.ts";
 import type { Zone } from "./zone.ts";
 
 export interface Resolver {
@@ -73,7 +73,7 @@ export async function listen(host: string, port: number, resolver: Resolver): Pr
 /** One query at a time, so a client that does not read holds one answer. */
 async function converse(socket: Socket, answer: (bytes: Buffer) => Buffer | Promise<Buffer> | null): Promise<void> {
   const deadline = setTimeout(() => socket.destroy(), connectionMs).unref();
-  for await (const bytes of messagesOf(socket.iterator({ destroyOnReturn: false }))) {
+  for await (const bytes of readMessages(socket.iterator({ destroyOnReturn: false }))) {
     const reply = await answer(bytes);
     if (reply === null) break;
     await new Promise((resolve) => socket.write(framed(reply), resolve));

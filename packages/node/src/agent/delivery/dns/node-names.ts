@@ -13,12 +13,12 @@ import { isConfined, tenantIdOf } from "../../workloads/runtime/confinement.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import { filterPorts, unfilteredAmong } from "../../workloads/runtime/port-filter.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
-import { NodeResolver, stampOf, type NodeResolverOptions } from "./node-resolver.ts";
+import { NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
 import { dnsPort } from "./resolv-conf.ts";
 import { filterTenants, isFiltered, isFilterMissing } from "./tenant-filter.ts";
 
@@ -75,7 +75,7 @@ export class NodeNames {
 
   /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */
   async check(): Promise<void> {
-    const [isStale, stamp] = [this.#resolver.isStale(), stampOf(etcHosts)];
+    const [isStale, stamp] = [this.#resolver.isStale(), readFileStamp(etcHosts)];
     const mounting =
       stamp === this.#hostsStamp ? [] : this.#o.supervisor().tasks.filter(({ resolver }) => resolver?.files[etcHosts]);
     this.#hostsStamp = stamp;
@@ -110,7 +110,7 @@ export class NodeNames {
 
   /** Before each start. */
   async attach(task: Task): Promise<Task> {
-    const attached = { ...(await this.#attach(task)), ...(await engineGroupOf(task)) };
+    const attached = { ...(await this.#attach(task)), ...(await resolveEngineGroup(task)) };
     // A fault stops nothing: it is the next check's to report.
     if (isFiltered(attached)) await this.#filter([attached]);
     return attached;
@@ -215,8 +215,8 @@ export class NodeNames {
 }
 
 /** QEMU stays root for its disks and taps. Only its group tells whose connections it makes. */
-async function engineGroupOf({ tenant, template }: Task): Promise<Pick<Task, "engineGid">> {
+async function resolveEngineGroup({ tenant, template }: Task): Promise<Pick<Task, "engineGid">> {
   if (tenant === null || template.vm?.engine !== "qemu" || process.getuid?.() !== 0) return {};
   if (process.env["AETHER_VM_NETWORK"] === "isolated") return {};
-  return (await obstacleOf(runTool("setpriv", ["--version"]))) === null ? { engineGid: tenantIdOf(tenant) } : {};
+  return (await failureMessage(runTool("setpriv", ["--version"]))) === null ? { engineGid: tenantIdOf(tenant) } : {};
 }

@@ -9,13 +9,20 @@ import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";
 import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { Forwarder } from "./forwarder.ts";
 import { listen, type Listener, type Resolver } from "./listener.ts";
 import { writeInPlace } from "./mounted-file.ts";
-import { dnsPort, nameserversIn, nameserversOf, nsswitchOf, resolvConfOf, serversBeyondLoopback } from "./resolv-conf.ts";
+import {
+  dnsPort,
+  nameserversIn,
+  nameserversOf,
+  rewriteNsswitch,
+  renderResolvConf,
+  serversBeyondLoopback,
+} from "./resolv-conf.ts";
 import type { Zone } from "./zone.ts";
 
 export interface NodeResolverOptions {
@@ -66,8 +73,8 @@ export class NodeResolver {
       if (task.template.dns === false) return undefined;
       if (task.template.kind !== "container") return await this.#onLoopback(task);
       if (process.getuid?.() !== 0) return undefined;
-      const { subnetsOf } = await import("../../workloads/runtime/container/networks.ts");
-      await this.#admit(task.tenant, await subnetsOf(task.tenant));
+      const { readSubnets } = await import("../../workloads/runtime/container/networks.ts");
+      await this.#admit(task.tenant, await readSubnets(task.tenant));
       return await this.#forContainers();
     } catch (error) {
       return this.#warn(error);
@@ -99,7 +106,7 @@ export class NodeResolver {
     const servers = this.#upstreams.flatMap(({ host, port }) => (port === dnsPort ? host : []));
     try {
       if (servers.length > 0)
-        for (const name of this.#machineFiles) this.#write(name, resolvConfOf(this.#nodeConf.text, servers));
+        for (const name of this.#machineFiles) this.#write(name, renderResolvConf(this.#nodeConf.text, servers));
     } catch (error) {
       this.#warn(error);
     }
@@ -120,13 +127,13 @@ export class NodeResolver {
     const listener = await this.#listen(`127.${a}.${b}.${c}`, tenantAt);
     if (listener.port !== dnsPort) return { address: addressText(listener), nameservers: [], files: {} };
     const nameservers = nameserversOf(listener.host, this.#upstreams);
-    const nsswitch = nsswitchOf(textIn(nsswitchConf));
+    const nsswitch = rewriteNsswitch(textIn(nsswitchConf));
     if (task.template.kind === "vm") this.#machineFiles.add(fileNameOf(task));
     const files = {
-      [resolvConf]: this.#write(fileNameOf(task), resolvConfOf(this.#nodeConf.text, nameservers)),
+      [resolvConf]: this.#write(fileNameOf(task), renderResolvConf(this.#nodeConf.text, nameservers)),
       ...(nsswitch !== null && { [nsswitchConf]: this.#write("nsswitch.conf", nsswitch) }),
     };
-    this.#canMount ??= obstacleOf(
+    this.#canMount ??= failureMessage(
       runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", strictMountLines(files).join("\n")]),
     ).then((why) => {
       if (why !== null) this.#o.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
@@ -203,7 +210,7 @@ export class NodeResolver {
 
   /** Returns whether it has changed. */
   #readNodeConf(): boolean {
-    const stamp = stampOf(resolvConf);
+    const stamp = readFileStamp(resolvConf);
     if (stamp === this.#nodeConf.stamp) return false;
     this.#nodeConf = { stamp, text: textIn(resolvConf) };
     this.#upstreams = (this.#o.upstreams ?? nameserversIn(this.#nodeConf.text)).filter(({ host }) => !this.#listeners.has(host));
@@ -219,7 +226,7 @@ export class NodeResolver {
 
 const fileNameOf = ({ tenant, template }: Task): string => `${template.kind === "vm" ? "qemu" : "resolv"}.${tenant ?? ""}.conf`;
 
-export function stampOf(path: string): string {
+export function readFileStamp(path: string): string {
   try {
     const { ino, size, mtimeMs } = statSync(path);
     return `${ino} ${size} ${mtimeMs}`;

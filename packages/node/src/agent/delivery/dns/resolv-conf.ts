@@ -34,7 +34,7 @@ export const nameserversOf = (own: string, upstreams: readonly HostPort[]): read
   [own, ...upstreams.flatMap(({ host, port }) => (port === dnsPort ? host : []))].slice(0, serversMax);
 
 /** Keeps the node's search domains and options, but for `rotate`, which would pass the agent by. */
-export function resolvConfOf(nodeConf: string, nameservers: readonly string[]): string {
+export function renderResolvConf(nodeConf: string, nameservers: readonly string[]): string {
   const kept = (nodeConf.match(/^(?:search|domain|sortlist|options)[ \t].*/gm) ?? []).map((line) =>
     line.startsWith("options") ? line.replaceAll(/[ \t]+rotate\b/g, "") : line,
   );
@@ -42,7 +42,7 @@ export function resolvConfOf(nodeConf: string, nameservers: readonly string[]): 
 }
 
 /** nss-resolve asks systemd-resolved and never reads resolv.conf. Null: the node does not use it. */
-export function nsswitchOf(nodeConf: string): string | null {
+export function rewriteNsswitch(nodeConf: string): string | null {
   const changed = nodeConf.replace(/^hosts:[^#\n]*/m, (line) =>
     line.replace(/(?<=[\s:])resolve(?!\S)(?:[ \t]*\[[^\]\n]*\])?/, "dns"),
   );

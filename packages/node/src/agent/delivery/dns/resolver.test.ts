@@ -11,9 +11,16 @@ import { dig, digShort, hasDig } from "../../../delivery/dns/testing/servers.ts"
 import { Forwarder } from "./forwarder.ts";
 import { listen } from "./listener.ts";
 import { answerProbe } from "./probe.ts";
-import { nameserversIn, nameserversOf, nsswitchOf, parseUpstreams, resolvConfOf, serversBeyondLoopback } from "./resolv-conf.ts";
+import {
+  nameserversIn,
+  nameserversOf,
+  rewriteNsswitch,
+  parseUpstreams,
+  renderResolvConf,
+  serversBeyondLoopback,
+} from "./resolv-conf.ts";
 import { respond } from "./respond.ts";
-import { framed, messagesOf, nameBytes, parseMessage, types, words } from "./wire.ts";
+import { framed, readMessages, nameBytes, parseMessage, types, words } from "./wire.ts";
 import { Zone } from "./zone.ts";
 
 const ports = [
@@ -137,7 +144,7 @@ it("answers queries that share a TCP segment, and gives a stranger nothing", asy
   const idsFrom = async ({ host, port }: HostPort) => {
     const socket = connect(port, host).end(Buffer.concat([1, 2].map((id) => framed(query("db.service.aether", id)))));
     const ids = [];
-    for await (const bytes of messagesOf(socket)) ids.push(parseMessage(bytes)?.id);
+    for await (const bytes of readMessages(socket)) ids.push(parseMessage(bytes)?.id);
     return ids;
   };
   expect(await idsFrom(await resolver())).toEqual([1, 2]);
@@ -165,11 +172,11 @@ it("a workload's files put the agent first, and keep the rest of the node's", ()
   const node =
     "# made by DHCP\r\nnameserver\t10.0.0.2\r\n;nameserver 10.9.9.9\nnameserver fe80::1%eth0\nsearch lan\r\noptions rotate\noptions ndots:2 rotate\n";
   const servers = nameserversOf("127.1.2.3", [{ host: "10.0.0.9", port: 5353 }, ...nameserversIn(node)]);
-  expect(resolvConfOf(node, servers)).toBe(
+  expect(renderResolvConf(node, servers)).toBe(
     "nameserver 127.1.2.3\nnameserver 10.0.0.2\nnameserver fe80::1%eth0\nsearch lan\noptions ndots:2\n",
   );
-  expect(nsswitchOf("hosts: files resolve [!UNAVAIL=return] myhostname\n")).toBe("hosts: files dns myhostname\n");
-  expect(nsswitchOf("hosts: files dns # not resolve\n")).toBeNull();
+  expect(rewriteNsswitch("hosts: files resolve [!UNAVAIL=return] myhostname\n")).toBe("hosts: files dns myhostname\n");
+  expect(rewriteNsswitch("hosts: files dns # not resolve\n")).toBeNull();
   expect(
     ["None", "::1, [::1]:54", "example.org", "10.0.0.1:0", "10.0.0.1,"].map((text) =>
       parseUpstreams(text)?.map(({ port }) => port),

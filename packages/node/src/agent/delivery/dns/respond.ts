@@ -67,7 +67,7 @@ export function respond(bytes: Buffer, transport: Transport, zone: () => Zone, t
   const turn = known.records === null ? 0 : nextTurn(known.records);
   let answer = known.answers[turn];
   if (answer === undefined) {
-    answer = known.answers[turn] = answerOf(known, turn);
+    answer = known.answers[turn] = encodeAnswer(known, turn);
     prepared.bytes += 200 + answer.length;
   }
   const own = Buffer.allocUnsafe(answer.length);
@@ -102,7 +102,7 @@ function read(bytes: Buffer, transport: Transport): Buffer | Query | null {
   return query;
 }
 
-function answerOf({ query, records: found }: Prepared, turn: number): Buffer {
+function encodeAnswer({ query, records: found }: Prepared, turn: number): Buffer {
   const { bytesMax, question, transport } = query;
   if (found === null || found.answers.length === 0)
     return message(query, flags.AA | (found === null ? rcodes.NXDOMAIN : 0), [], [soaRecord], []);

@@ -6,20 +6,21 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import { isConfined, tenantUids } from "../../workloads/runtime/confinement.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 
 const table = "ip aether-tenants";
-const nft = (...words: readonly string[]) => obstacleOf(runTool("nft", words, { timeout: 20_000 }));
+const nft = (...words: readonly string[]) => failureMessage(runTool("nft", words, { timeout: 20_000 }));
 
 export const isFiltered = (task: Task): boolean => isConfined(task) || task.engineGid !== undefined;
 
 /** Why this node cannot filter, or null. It changes nothing. */
-export const lackOfFilter = (): Promise<string | null> => nft("--check", rulesOf([], unprivilegedDnsPort));
+export const lackOfFilter = (): Promise<string | null> => nft("--check", renderRules([], unprivilegedDnsPort));
 
 /** Resolves with why it could not, or null. */
-export const filterTenants = (tasks: readonly Task[], dnsPort: number): Promise<string | null> => nft(rulesOf(tasks, dnsPort));
+export const filterTenants = (tasks: readonly Task[], dnsPort: number): Promise<string | null> =>
+  nft(renderRules(tasks, dnsPort));
 
-const allowedOf = (tasks: readonly Task[]): readonly string[] =>
+const listAllowed = (tasks: readonly Task[]): readonly string[] =>
   tasks
     .filter(isFiltered)
     .flatMap(({ account, engineGid, resolver, serviceAddresses = {} }) =>
@@ -28,8 +29,8 @@ const allowedOf = (tasks: readonly Task[]): readonly string[] =>
       ),
     );
 
-function rulesOf(tasks: readonly Task[], dnsPort: number): string {
-  const own = allowedOf(tasks);
+function renderRules(tasks: readonly Task[], dnsPort: number): string {
+  const own = listAllowed(tasks);
   const rule = `add rule ${table} output meta skgid ${tenantUids.from}-${tenantUids.to} meta l4proto { tcp, udp }`;
   // A chain of the type nat sees only a connection's first packet, here before that of the lasting addresses. At port 1 nothing listens.
   return `add table ${table}
@@ -48,5 +49,5 @@ ${rule} ip daddr { 127.1.0.0-127.255.255.255, 169.254.32.0-169.254.159.255 } th 
 export async function isFilterMissing(tasks: readonly Task[] = []): Promise<boolean> {
   const listed = await runTool("nft", ["--numeric", `list table ${table}`], { timeout: 20_000 }).catch(() => "");
   const allowed = new Set(listed.match(/\d+ \. [\d.]+/g));
-  return !listed.includes("dnat") || allowedOf(tasks).some((element) => !allowed.has(element));
+  return !listed.includes("dnat") || listAllowed(tasks).some((element) => !allowed.has(element));
 }

@@ -157,7 +157,7 @@ export const srvData = (port: number, target: string): Buffer => Buffer.concat([
 /** Over TCP each message follows its length. */
 export const framed = (message: Buffer): Buffer => Buffer.concat([words(message.length), message]);
 
-export async function* messagesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
+export async function* readMessages(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
   let held: Buffer = Buffer.alloc(0);
   for await (const chunk of stream) {
     held = held.length === 0 ? chunk : Buffer.concat([held, chunk]);

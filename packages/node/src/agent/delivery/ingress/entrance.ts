@@ -14,7 +14,7 @@ import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./p
 import { thingsOf } from "./things.ts";
 
 /** Between two looks at the proxy: just after an instance has begun to drain, and otherwise. */
-const lookMs = { draining: 50, resting: 500 };
+const pollMs = { draining: 50, resting: 500 };
 const eagerMs = 3_000;
 const retryMs = { first: 250, max: 5_000 };
 const stopGraceMs = 5_000;
@@ -34,7 +34,7 @@ export class Entrance implements Work {
   #host = "";
   #pass: Promise<void> | null = null;
   #isDue = false;
-  #cancelLook = (): void => undefined;
+  #cancelPoll = (): void => undefined;
   #isClosed = false;
 
   constructor(p: EntrancePorts) {
@@ -66,7 +66,7 @@ export class Entrance implements Work {
   /** The proxy goes on. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#cancelLook();
+    this.#cancelPoll();
     await this.#pass;
     await this.#certificates.close();
   }
@@ -77,7 +77,7 @@ export class Entrance implements Work {
   }
 
   async #run(): Promise<void> {
-    this.#cancelLook();
+    this.#cancelPoll();
     // `#pass` is set before the loop can end.
     await Promise.resolve();
     while (this.#isDue && !this.#isClosed && this.#orders !== null) {
@@ -88,7 +88,7 @@ export class Entrance implements Work {
     const isIdle = this.#states.size === 0 && this.#p.proxy.running() === null;
     if (this.#isClosed || isIdle) return;
     const isEager = [...this.#drainingSince.values()].some((since) => this.#p.clock.now() < since + eagerMs);
-    this.#cancelLook = this.#p.clock.after(isEager ? lookMs.draining : lookMs.resting, () => this.#wake());
+    this.#cancelPoll = this.#p.clock.after(isEager ? pollMs.draining : pollMs.resting, () => this.#wake());
   }
 
   async #step(orders: Orders): Promise<void> {

@@ -1,5 +1,5 @@
 /** Without a leader nobody takes a failing instance out. So an entrance checks those of its routings, and a node those of its lasting addresses. */
-import { planOf } from "@aether/core/internal/delivery/routing/plan";
+import { planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
 import type { Instance, InstanceCheck, Routing, RoutingView, SharedCheck } from "@aether/core/internal/delivery/routing/spec";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { proxyTimesMs } from "./own-paths.ts";
@@ -86,5 +86,5 @@ function checkOf(checks: readonly SharedCheck[], id: string): InstanceCheck | un
 /** If none would serve, all stay: the fault may be the check's, as when a firewall closes its port to the entrance. */
 function withOnly(routing: Routing, passes: (instance: Instance) => boolean): Routing {
   const sides = routing.sides.map((side) => ({ ...side, instances: side.instances.filter(passes) }));
-  return planOf({ sides, rules: [] }).shares.length === 0 ? routing : { ...routing, sides };
+  return planTrafficSplit({ sides, rules: [] }).shares.length === 0 ? routing : { ...routing, sides };
 }

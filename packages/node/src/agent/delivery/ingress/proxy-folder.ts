@@ -12,7 +12,7 @@ import { textIn } from "../../monitoring/telemetry/reading.ts";
 
 export type GroupName = "proxy" | "keepalived";
 
-const lookMs = 10;
+const pollMs = 10;
 const killMs = 3_000;
 /** The script begins when its pid is on record. Its first argument is the cgroup that outlives the agent's unit. */
 const opening = `[ -z "$1" ] || echo 0 >"$1/cgroup.procs"\nshift\nread -r _ || exit\n`;
@@ -95,7 +95,7 @@ export class ProxyFolder {
 }
 
 export async function waitUntil(holds: () => boolean | Promise<boolean>, withinMs: number): Promise<boolean> {
-  for (const end = performance.now() + withinMs; !(await holds()); await sleep(lookMs))
+  for (const end = performance.now() + withinMs; !(await holds()); await sleep(pollMs))
     if (performance.now() >= end) return false;
   return true;
 }

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { judge } from "@aether/core/internal/delivery/deployment/judge";
+import { evaluateCandidate } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { proxyKinds, type EntranceSettings, type ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import { noTraffic } from "@aether/core/internal/delivery/routing/traffic";
@@ -199,7 +199,7 @@ function answers(s: Site, proxy: ProxyKind): void {
           latency.reduce((sum, count) => sum + count),
         );
       const settings = { minRequests: 50, maxErrorRate: 100, maxLatencyMs: null };
-      return judge({ ...stable, latency: even(stable) }, { ...candidate, latency: even(candidate) }, settings);
+      return evaluateCandidate({ ...stable, latency: even(stable) }, { ...candidate, latency: even(candidate) }, settings);
     };
     const worse = { verdict: "worse", why: "12 of 112 requests have got no answer" };
     await expect.poll(() => s.traffic("hangs", "a")).toMatchObject({ unanswered: 0, waiting: 0, inFlight: 1 });

@@ -85,7 +85,7 @@ export class VirtualAddressKeeper {
     folder.remove("virtual.json");
     if (virtual === undefined || proxy === null) return [];
     if (process.getuid?.() !== 0) return ["a virtual address needs an agent that runs as root"];
-    const device = virtual.interface ?? deviceOf(virtual.address);
+    const device = virtual.interface ?? findDevice(virtual.address);
     if (device === undefined) return [`no network of the node holds ${virtual.address}; name one with --interface`];
     for (const stale of ["vrrp", "vrrp-parent"]) folder.remove(stale);
     this.#configure(virtual, device);
@@ -104,7 +104,7 @@ export class VirtualAddressKeeper {
   /** A keepalived that 0.5.0 has started knows no stale routes. It keeps the address while it reloads. */
   #upgrade(virtual: VirtualAddress): readonly string[] {
     if (this.#folder.read("fresh") !== "") return [];
-    const [device, pid] = [virtual.interface ?? deviceOf(virtual.address), Number(this.#folder.read("vrrp-parent"))];
+    const [device, pid] = [virtual.interface ?? findDevice(virtual.address), Number(this.#folder.read("vrrp-parent"))];
     if (device === undefined || !(pid > 1)) return [];
     this.#configure(virtual, device);
     sendSignal(pid, "SIGHUP");
@@ -118,7 +118,7 @@ export class VirtualAddressKeeper {
   }
 }
 
-function deviceOf(address: string): string | undefined {
+function findDevice(address: string): string | undefined {
   return Object.entries(networkInterfaces()).find(([, networks = []]) =>
     networks.some(({ family, cidr }) => {
       const [own = "", bits] = cidr?.split("/") ?? [];

@@ -7,7 +7,7 @@ import type { Task } from "../../workloads/runtime/runtime.ts";
 import { powerButtonCommand } from "../../workloads/runtime/vm/power-button.ts";
 
 /** Assignments of shell variables, without those that name the process. */
-export function coverOf(task: Task, { cgroups, mark }: Whereabouts): string {
+export function renderCoverScript(task: Task, { cgroups, mark }: Whereabouts): string {
   const { kind, stop } = task.template;
   const variables = {
     folder: task.folder,
@@ -15,7 +15,7 @@ export function coverOf(task: Task, { cgroups, mark }: Whereabouts): string {
     mark,
     pidfile: kind === "container" ? pidFile(task) : "",
     grace: String(stop.graceMs),
-    ask: askOf(task),
+    ask: renderStopRequest(task),
   };
   return Object.entries(variables)
     .map(([name, value]) => `${name}=${quoted(value)}`)
@@ -23,7 +23,7 @@ export function coverOf(task: Task, { cgroups, mark }: Whereabouts): string {
 }
 
 /** In the functions of script.ts. */
-function askOf(task: Task): string {
+function renderStopRequest(task: Task): string {
   const { kind, vm, stop } = task.template;
   if (vm !== undefined) return `aside ${quoted(powerButtonCommand(vm.engine, runPath(task)).map(quoted).join(" "))}`;
   const signal = quoted(stop.signal.slice("SIG".length));

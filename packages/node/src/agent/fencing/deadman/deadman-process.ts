@@ -13,7 +13,7 @@ import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 import { deadmanScript } from "./script.ts";
 import type { Watchdog } from "./watchdog.ts";
 
-const [lookMs, patienceMs] = [10, 5_000];
+const [pollMs, patienceMs] = [10, 5_000];
 
 export class DeadmanProcess {
   readonly path: string;
@@ -106,5 +106,5 @@ function prefer(pid: number): void {
 }
 
 async function waitUntil(holds: () => boolean): Promise<void> {
-  for (let waitedMs = 0; waitedMs < patienceMs && !holds(); waitedMs += lookMs) await sleep(lookMs);
+  for (let waitedMs = 0; waitedMs < patienceMs && !holds(); waitedMs += pollMs) await sleep(pollMs);
 }

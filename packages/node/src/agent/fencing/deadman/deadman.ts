@@ -16,7 +16,7 @@ import { isAlive } from "../../workloads/runtime/processes.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { isLaunched, reasonOf } from "../../workloads/tasks/record.ts";
 import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
-import { coverOf } from "./cover.ts";
+import { renderCoverScript } from "./cover.ts";
 import { DeadmanProcess } from "./deadman-process.ts";
 import { gateScript } from "./script.ts";
 import { findWatchdog, type Watchdog } from "./watchdog.ts";
@@ -93,7 +93,7 @@ export class Deadman {
       gate: (whereabouts) => {
         this.#uncover(id);
         const until = this.#keepsPromise() ? this.#o.supervisor().startsUntil(id) : 0;
-        return gateScript(this.#process.path, id, coverOf(task, whereabouts), until);
+        return gateScript(this.#process.path, id, renderCoverScript(task, whereabouts), until);
       },
     };
   };
@@ -142,7 +142,10 @@ export class Deadman {
       const { pid, start, ...whereabouts } = this.#o.launcher.locate(task);
       isAnyRunning ||= pid !== undefined || this.#o.launcher.runs(task);
       if (pid === undefined || this.#process.read(`${task.id}.cover`) !== "") continue;
-      this.#process.write(`${task.id}.cover`, `${coverOf(task, whereabouts)} since=${10 * start} start=${start} pid=${pid}\n`);
+      this.#process.write(
+        `${task.id}.cover`,
+        `${renderCoverScript(task, whereabouts)} since=${10 * start} start=${start} pid=${pid}\n`,
+      );
     }
     return isAnyRunning;
   }

@@ -6,11 +6,11 @@ import type { MachineInventory } from "@aether/core/internal/metal/hardware/inve
 import type { MachineReport, MachineView } from "@aether/core/internal/metal/install-protocol/installed";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import type { BoxControl } from "./box-control.ts";
-import type { BoxOptions } from "./with-box.ts";
+import type { HostControl } from "./host-control.ts";
+import type { HostControlOptions } from "./with-host-control.ts";
 
 /** It only reads. */
-export interface BoxReader {
+export interface HostReader {
   readonly root: string;
   readonly inspect: (root: string) => Promise<MachineInventory>;
 }
@@ -24,16 +24,16 @@ interface Obeyed {
 const obeyedFile = "installer-order.json";
 
 export class MachineReporter {
-  readonly #o: BoxOptions;
-  readonly #control: BoxControl;
-  readonly #reader: BoxReader;
+  readonly #o: HostControlOptions;
+  readonly #control: HostControl;
+  readonly #reader: HostReader;
   #thing: string | undefined;
   #inspection = "";
   #order = "";
   #seen: MachineReport | undefined;
   #orderFault: string | null = null;
 
-  constructor(o: BoxOptions, control: BoxControl, reader: BoxReader) {
+  constructor(o: HostControlOptions, control: HostControl, reader: HostReader) {
     [this.#o, this.#control, this.#reader] = [o, control, reader];
   }
 

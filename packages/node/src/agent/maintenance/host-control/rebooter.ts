@@ -3,16 +3,16 @@ import type { RebootReport } from "@aether/core/internal/maintenance/reboot/comm
 import type { RebootView } from "@aether/core/internal/maintenance/reboot/view";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import type { BoxControl } from "./box-control.ts";
-import type { BoxOptions } from "./with-box.ts";
+import type { HostControl } from "./host-control.ts";
+import type { HostControlOptions } from "./with-host-control.ts";
 
 export class Rebooter {
-  readonly #o: BoxOptions;
-  readonly #control: BoxControl;
+  readonly #o: HostControlOptions;
+  readonly #control: HostControl;
   #report: RebootReport | undefined;
   #obeyed = "";
 
-  constructor(o: BoxOptions, control: BoxControl) {
+  constructor(o: HostControlOptions, control: HostControl) {
     [this.#o, this.#control] = [o, control];
   }
 

@@ -7,7 +7,7 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { Omissions } from "./omissions.ts";
-import { countOf, messageOf, shortId } from "./restic-output.ts";
+import { asCount, parseMessage, shortId } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./repository.ts";
 import { takeSnapshot } from "./snapshots.ts";
@@ -82,14 +82,17 @@ async function store(job: Job, restic: Restic, disk: Disk, consistency: Consiste
 async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
   const { volume, tenant, cluster, machine } = job.order;
   const isLive = consistency === "hook" || consistency === "none";
-  const { words, through, root } = await sourceOf(disk, isLive && tenant !== null && !machine ? inFolderWithoutLinks : inFolder);
+  const { words, through, root } = await prepareSource(
+    disk,
+    isLive && tenant !== null && !machine ? inFolderWithoutLinks : inFolder,
+  );
   const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
-  let summary = messageOf("");
+  let summary = parseMessage("");
   const onLine = (line: string): void => {
-    const message = messageOf(line);
+    const message = parseMessage(line);
     if (message["message_type"] === "summary") summary = message;
     else if (message["message_type"] === "status")
-      job.say({ step: "backing up", doneBytes: countOf(message["bytes_done"]), totalBytes: countOf(message["total_bytes"]) });
+      job.say({ step: "backing up", doneBytes: asCount(message["bytes_done"]), totalBytes: asCount(message["total_bytes"]) });
   };
   const omissions = new Omissions();
   async function forget(fault: unknown): Promise<never> {
@@ -113,7 +116,7 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
   await job.refuseIfMoved().catch(forget);
   const id = shortId(summary["snapshot_id"]);
   if (id === undefined) throw new Error("restic has named no backup");
-  const [bytes, addedBytes] = [countOf(summary["total_bytes_processed"]), countOf(summary["data_added"])];
+  const [bytes, addedBytes] = [asCount(summary["total_bytes_processed"]), asCount(summary["data_added"])];
   job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && { root }) };
 }
 
@@ -126,7 +129,7 @@ const inFolderWithoutLinks = `exec unshare --mount --propagation slave sh -c '
 const fromFile = 'exec "$@" <"$0"';
 
 /** restic stores neither the owner and mode of ".", nor a folder with nothing in it. */
-async function sourceOf({ type, path }: Disk, enter: string) {
+async function prepareSource({ type, path }: Disk, enter: string) {
   if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], through: [fromFile, path] as const };
   const test = ["-maxdepth", "0", "-printf", "%U:%G:%m", "-empty", "-printf", " empty"];
   const [root = "", empty] = (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })).split(" ");

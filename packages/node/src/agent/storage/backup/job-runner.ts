@@ -28,7 +28,7 @@ import { list, verify } from "./repository.ts";
 import { Restic } from "./restic.ts";
 import { restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./room.ts";
-import { secretOf } from "./secrets.ts";
+import { resolveSecret } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 
 export interface JobPorts extends Instances, Pick<AgentPorts, "log"> {
@@ -66,7 +66,7 @@ export class JobRunner {
   /** Of the node's view. */
   #epoch: Epoch = { generation: 0, index: 0 };
   #state: State | null = null;
-  #said = { first: performance.now(), last: 0 };
+  #reportedAt = { first: performance.now(), last: 0 };
   #isClosed = false;
 
   constructor(ports: JobPorts, id: string, order: JobOrder, record: JobRecord | null) {
@@ -106,7 +106,7 @@ export class JobRunner {
     if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
       return this.#attempts();
     const done: Outcome[] = [];
-    const waiting = setTimeout(() => this.#say({ step: "waiting for other jobs of this node" }), 0);
+    const waiting = setTimeout(() => this.#reportProgress({ step: "waiting for other jobs of this node" }), 0);
     await slots.run(async () => {
       clearTimeout(waiting);
       done.push(await this.#attempts());
@@ -171,23 +171,23 @@ export class JobRunner {
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
           secret: (reference) =>
-            secretOf({ dataDir: p.folder.path, fetchSecrets: p.fetchSecrets, tenant: order.tenant, signal }, reference),
+            resolveSecret({ dataDir: p.folder.path, fetchSecrets: p.fetchSecrets, tenant: order.tenant, signal }, reference),
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(p.folder.path, "restic-cache"),
           signal: own,
-          onLocked: () => this.#say({ step: "waiting for another user's lock on the repository" }),
+          onLocked: () => this.#reportProgress({ step: "waiting for another user's lock on the repository" }),
         }),
       writer: () => this.#writer,
       say: (progress) => {
         if ((progress.doneBytes ?? 0) > doneBytes) late.refresh();
         doneBytes = Math.max(doneBytes, progress.doneBytes ?? 0);
-        this.#say(progress);
+        this.#reportProgress(progress);
       },
       oweHook: (owesHook) => this.#save({ owesHook }),
       restartOnWriter: () => {
-        const look = (): void => (this.#writer === undefined ? undefined : restart.abort(writerStarted));
-        this.#changes.on("change", look);
-        return () => void this.#changes.off("change", look);
+        const checkWriter = (): void => (this.#writer === undefined ? undefined : restart.abort(writerStarted));
+        this.#changes.on("change", checkWriter);
+        return () => void this.#changes.off("change", checkWriter);
       },
       refuseIfMoved: () => this.#refuseIfMoved(),
       awaitSwap: () => this.#awaitSwap(signal),
@@ -227,11 +227,11 @@ export class JobRunner {
     return { folder: join(this.#p.folder.path, jobsFolder, this.#id) };
   }
 
-  #say(progress: Progress): void {
-    const [now, { first, last }] = [performance.now(), this.#said];
+  #reportProgress(progress: Progress): void {
+    const [now, { first, last }] = [performance.now(), this.#reportedAt];
     const isSameStep = this.#state !== null && "progress" in this.#state && this.#state.progress.step === progress.step;
     if (isSameStep && now - last < Math.min(progressMsMax, Math.max(progressMs, (now - first) / 10))) return;
-    this.#said = { first, last: now };
+    this.#reportedAt = { first, last: now };
     this.#set({ progress });
   }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { JobReport } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import type { Orders } from "../../ports.ts";
-import { namesOf } from "../drivers/epoch-mark.ts";
+import { listNames } from "../drivers/epoch-mark.ts";
 import { Slots } from "../../workloads/tasks/slots.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runner.ts";
@@ -25,7 +25,7 @@ export class VolumeJobs {
   /** A damaged record counts as none: the job begins anew. */
   static async open(ports: JobPorts): Promise<VolumeJobs> {
     const records = new Map<string, JobRecord>();
-    for (const name of await namesOf(join(ports.folder.path, jobsFolder))) {
+    for (const name of await listNames(join(ports.folder.path, jobsFolder))) {
       const record = name.endsWith(".json") && (await ports.folder.read<JobRecord>(join(jobsFolder, name)).catch(() => null));
       if (record) records.set(name.slice(0, -".json".length), record);
       else await rm(join(ports.folder.path, jobsFolder, name), { force: true, recursive: true });

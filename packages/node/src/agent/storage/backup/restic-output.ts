@@ -24,9 +24,9 @@ type Fields = Readonly<Record<string, unknown>>;
 const consistencies: readonly Consistency[] = ["stopped", "snapshot", "frozen", "hook"];
 const timeMax = 253_402_300_799_000;
 
-const fieldsOf = (value: unknown): Fields => (typeof value === "object" && value !== null ? (value as Fields) : {});
-export const messageOf = (line: string): Fields => fieldsOf(parseJson(line));
-export const countOf = (value: unknown): number => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : 0);
+const asFields = (value: unknown): Fields => (typeof value === "object" && value !== null ? (value as Fields) : {});
+export const parseMessage = (line: string): Fields => asFields(parseJson(line));
+export const asCount = (value: unknown): number => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : 0);
 export const shortId = (value: unknown): string | undefined =>
   typeof value === "string" ? /^[0-9a-f]{8}/.exec(value)?.[0] : undefined;
 
@@ -34,7 +34,7 @@ export const shortId = (value: unknown): string | undefined =>
 export function storedIn(text: string): readonly Stored[] {
   const list = parseJson(text);
   if (list !== null && !Array.isArray(list)) throw new Error("restic has printed no list of backups");
-  const all = ((list ?? []) as readonly unknown[]).map(fieldsOf).flatMap(({ id, time, hostname: host, tags }): Stored[] => {
+  const all = ((list ?? []) as readonly unknown[]).map(asFields).flatMap(({ id, time, hostname: host, tags }): Stored[] => {
     const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
     if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax))
       return [];
@@ -49,12 +49,12 @@ export const consistencyOf = ({ tags }: Stored): Consistency =>
 
 /** Of a line that `backup --json` prints as an error: why the backup lacks a file. Null: it does not, as after a failure to count it. */
 export function omissionIn(line: string): Omission | null {
-  const { message_type: type, during, error, item } = messageOf(line);
+  const { message_type: type, during, error, item } = parseMessage(line);
   if (type !== "error" || during === "scan") return null;
   // restic 0.14 gives the errno, or nothing for a folder; 0.16.3 to 0.17.0 give nothing (its issue 4945); later releases give a text.
-  const { Err: errno, message } = fieldsOf(error);
+  const { Err: errno, message } = asFields(error);
   const reason =
-    getSystemErrorMap().get(-countOf(errno))?.[1] ?? (typeof message === "string" ? message.split(": ").at(-1) : undefined);
+    getSystemErrorMap().get(-asCount(errno))?.[1] ?? (typeof message === "string" ? message.split(": ").at(-1) : undefined);
   const why = reason ?? "restic does not say why";
   // JSON has replaced the bytes of a name that is no UTF-8, so that name cannot be looked up.
   const isNamed = typeof item === "string" && item !== "" && !/[\0\uFFFD]/.test(item);

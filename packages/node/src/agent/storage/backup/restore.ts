@@ -18,7 +18,9 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
   // If the swap failed, the volume would start with that data.
   if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, false);
   const source =
-    root === undefined ? await lookUp(job, await job.restic(), from, backup) : { id: backup, tags: new Map([["root", root]]) };
+    root === undefined
+      ? await findBackup(job, await job.restic(), from, backup)
+      : { id: backup, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
     await job.withRoom(async (signal) => download({ ...job, signal }, await job.restic(signal), source, stage));
     // Before the former holder hears of the swap, and would set this data aside.
@@ -29,7 +31,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
   await notes.set("began", null);
 }
 
-async function lookUp(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
+async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
   const { volume, tenant } = job.order;
   job.say({ step: "reading the repository" });
   const [stored, other] = (await restic.list("--host", hostOf(from, tenant))).filter(({ id }) => id.startsWith(backup));
@@ -42,12 +44,12 @@ async function lookUp(job: Job, restic: Restic, from: string, backup: string): P
 async function download(job: Job, restic: Restic, { id, tags }: Source, { type, path }: Disk): Promise<void> {
   let pid = 0;
   const onStart = (started: number): void => void (pid = started);
-  const say = (): void => {
+  const reportProgress = (): void => {
     const written = /^wchar: (\d+)/m.exec(textIn(`/proc/${pid}/io`))?.[1];
     job.say({ step: "restoring and verifying", ...(written !== undefined && { doneBytes: Number(written) }) });
   };
-  const timer = setInterval(say, 1_000);
-  say();
+  const timer = setInterval(reportProgress, 1_000);
+  reportProgress();
   try {
     // A machine gets only the content of one file: the backup may be a container's, with links to the node's files.
     const output = type === "device" ? { through: ['exec "$@" >"$0"', path] as const } : { into: join(path, diskFile) };

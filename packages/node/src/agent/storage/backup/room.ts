@@ -5,7 +5,7 @@ import type { Room } from "../drivers/content.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 
 const reserveBytesMax = 2 ** 30;
-const lookMs = 250;
+const pollMs = 250;
 
 /**
  * Runs `work`, and aborts its signal when less than a tenth of the room, at most 1 GiB, is free. Sizes cannot tell that beforehand: files
@@ -16,7 +16,7 @@ export async function whileRoomLasts(
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const [full, done] = [new AbortController(), new AbortController()];
-  async function look(): Promise<void> {
+  async function checkFreeSpace(): Promise<void> {
     // Storage that cannot tell will fail the work too.
     const { freeBytes = 0, totalBytes = 0 } = (await measure().catch(() => null)) ?? {};
     const reserveBytes = Math.min(reserveBytesMax, Math.floor(totalBytes / 10));
@@ -25,19 +25,19 @@ export async function whileRoomLasts(
       full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on the volume's disk; ${advice}`));
   }
   async function watch(): Promise<void> {
-    for (let pauseMs = lookMs; await sleep(pauseMs, true, { signal: done.signal }).catch(() => false);) {
+    for (let pauseMs = pollMs; await sleep(pauseMs, true, { signal: done.signal }).catch(() => false);) {
       const began = performance.now();
-      await look();
+      await checkFreeSpace();
       // LVM's and ZFS's commands are slow on a busy node, and must not take the copy's time.
-      pauseMs = Math.max(lookMs, 4 * (performance.now() - began));
+      pauseMs = Math.max(pollMs, 4 * (performance.now() - began));
     }
   }
-  await look();
+  await checkFreeSpace();
   full.signal.throwIfAborted();
   void watch();
   try {
     await work(full.signal);
-    await look();
+    await checkFreeSpace();
   } catch (error) {
     if (!full.signal.aborted) throw error;
   } finally {

@@ -14,7 +14,7 @@ export interface SecretSource {
 /** A job begins anew as soon as its agent starts, which is before the agent has a session. */
 const [outageMs, retryMs] = [120_000, 1_000];
 
-export async function secretOf({ dataDir, fetchSecrets, tenant, signal }: SecretSource, text: string): Promise<string> {
+export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: SecretSource, text: string): Promise<string> {
   const [reference] = referencesIn([text], tenant);
   if (reference === undefined || fetchSecrets === undefined || hasSecretFile(dataDir, reference))
     return withSecrets(text, tenant, secretsIn(dataDir));

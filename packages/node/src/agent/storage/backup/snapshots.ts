@@ -5,7 +5,7 @@ import { noSnapshot } from "../drivers/content.ts";
 import { betweenHooks } from "./hooks.ts";
 import type { Job } from "./job.ts";
 
-export async function snapshot(job: Job, name = nameOf(job)): Promise<void> {
+export async function snapshot(job: Job, name = snapshotName(job)): Promise<void> {
   const { volume, expired } = job.order;
   const driver = await job.driver();
   // One that copies nothing still keeps all that is overwritten from now on. The schedule's may make room by replacing its oldest.
@@ -46,5 +46,5 @@ export async function rollBack(job: Job, name: string): Promise<void> {
 }
 
 /** "20261225-183000-5f3a", in UTC. */
-const nameOf = ({ id, order }: Job): string =>
+const snapshotName = ({ id, order }: Job): string =>
   `${new Date(order.at).toISOString().replaceAll(/[-:]/g, "").replace("T", "-").slice(0, 15)}-${id.slice(-8, -4)}`;

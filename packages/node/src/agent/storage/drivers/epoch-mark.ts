@@ -20,7 +20,7 @@ export interface MarkFiles {
 }
 
 export const ownThreads: MarkFiles = {
-  names: (folder) => namesOf(folder),
+  names: (folder) => listNames(folder),
   async create(file) {
     await mkdir(dirname(file), { recursive: true, mode: 0o700 });
     await writeFile(file, "", { flush: true });
@@ -44,20 +44,20 @@ export const childProcesses: MarkFiles = {
   remove: async (path) => void (await runTool("rm", ["-rf", "--", path], limit)),
 };
 
-export const markOf = async (place: string, files = ownThreads): Promise<Epoch> =>
-  (await marksOf(place, files)).at(-1) ?? { generation: 0, index: 0 };
+export const readNewestMark = async (place: string, files = ownThreads): Promise<Epoch> =>
+  (await readMarks(place, files)).at(-1) ?? { generation: 0, index: 0 };
 
 /** Raises the mark durably, or rejects. It writes before it reads, so of two claims at once the higher one stays. */
 export async function claimEpoch(place: string, epoch: Epoch, files = ownThreads): Promise<void> {
-  const fileOf = (mark: Epoch): string => join(markFolder(place), textOf(mark));
+  const markPath = (mark: Epoch): string => join(markFolder(place), textOf(mark));
   // A restart needs no room on the disk.
-  if (compareEpochs(await markOf(place, files), epoch) < 0) await files.create(fileOf(epoch));
+  if (compareEpochs(await readNewestMark(place, files), epoch) < 0) await files.create(markPath(epoch));
   await refuseOlder(place, epoch, files);
-  for (const mark of await marksOf(place, files)) if (compareEpochs(mark, epoch) < 0) await files.remove(fileOf(mark));
+  for (const mark of await readMarks(place, files)) if (compareEpochs(mark, epoch) < 0) await files.remove(markPath(mark));
 }
 
 export async function refuseOlder(place: string, epoch: Epoch, files = ownThreads): Promise<void> {
-  const mark = await markOf(place, files);
+  const mark = await readNewestMark(place, files);
   if (compareEpochs(mark, epoch) <= 0) return;
   throw new Error(
     `the volume has had a writer of epoch ${textOf(mark)}, and refuses ${textOf(epoch)}; if that was another cluster's, delete ${markFolder(place)}`,
@@ -74,9 +74,9 @@ export async function syncPath(path: string | Buffer): Promise<void> {
 }
 
 /** None if the folder is missing. Every other failure is one. */
-export const namesOf = (folder: string): Promise<readonly string[]> => readdir(folder).catch(ifMissing([]));
+export const listNames = (folder: string): Promise<readonly string[]> => readdir(folder).catch(ifMissing([]));
 
-const marksOf = async (place: string, files: MarkFiles): Promise<readonly Epoch[]> =>
+const readMarks = async (place: string, files: MarkFiles): Promise<readonly Epoch[]> =>
   (await files.names(markFolder(place)))
     .flatMap((name) => [...name.matchAll(/^(\d+)\.(\d+)$/g)])
     .map(([, generation, index]) => ({ generation: Number(generation), index: Number(index) }))

@@ -32,7 +32,7 @@ export abstract class FolderContent implements VolumeContent {
     if (await isFolder(snapshot)) return;
     if (!(await isFolder(place))) throw noData(id);
     await makeFolder(snapshotsFolder(place));
-    await publish(place, snapshot, (draft) => hold((over) => copyTree(place, join(draft, "data"), over)));
+    await publish(place, snapshot, (temporary) => hold((over) => copyTree(place, join(temporary, "data"), over)));
   }
 
   async listSnapshots(id: string): Promise<readonly Snapshot[]> {
@@ -57,7 +57,7 @@ export abstract class FolderContent implements VolumeContent {
 
   async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
     const { path } = await this.openSnapshot(id, name);
-    await replaceFolder(await this.locate(id), (draft) => hold((over) => copyTree(path, draft, over)));
+    await replaceFolder(await this.locate(id), (temporary) => hold((over) => copyTree(path, temporary, over)));
   }
 
   async replace(id: string, _sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
@@ -69,7 +69,7 @@ export abstract class FolderContent implements VolumeContent {
  * Invariant: the old data is discarded only when the new is complete and synced under the restored folder's name. That rename is the commit
  * point: a crash before it leaves the volume as it was, and after it `finishRestore` completes the swap.
  */
-async function replaceFolder(place: string, fill: (draft: string) => Promise<void>): Promise<void> {
+async function replaceFolder(place: string, fill: (temporary: string) => Promise<void>): Promise<void> {
   await finishRestore(place);
   await publish(place, restoredFolder(place), fill);
   await finishRestore(place);
@@ -84,11 +84,11 @@ export async function finishRestore(place: string): Promise<void> {
 }
 
 /** A folder gets its name when it is complete. Its draft has a new name each time: the copier of an agent that died may still run. */
-async function publish(place: string, path: string, fill: (draft: string) => Promise<void>): Promise<void> {
-  await withScratch(place, async (draft) => {
-    await fill(draft);
-    await runTool("sync", ["--file-system", draft], slow);
-    await move(draft, path);
+async function publish(place: string, path: string, fill: (temporary: string) => Promise<void>): Promise<void> {
+  await withScratch(place, async (temporary) => {
+    await fill(temporary);
+    await runTool("sync", ["--file-system", temporary], slow);
+    await move(temporary, path);
   });
 }
 
@@ -138,8 +138,8 @@ export async function removeFolder(path: string): Promise<void> {
 }
 
 /** It rejects when it cannot tell. */
-export const isFolder = async (path: string): Promise<boolean> => (await typeOf(path)) === "directory";
-export const isFile = async (path: string): Promise<boolean> => (await typeOf(path))?.startsWith("regular") === true;
+export const isFolder = async (path: string): Promise<boolean> => (await readFileType(path)) === "directory";
+export const isFile = async (path: string): Promise<boolean> => (await readFileType(path))?.startsWith("regular") === true;
 
-const typeOf = (path: string): Promise<string | null> =>
+const readFileType = (path: string): Promise<string | null> =>
   runTool("stat", ["-L", "-c", "%F", "--", path], { timeout: 30_000 }).catch(tolerate(/No such file or directory$/));

@@ -3,7 +3,7 @@ import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { folderDriver } from "./folder.ts";
 
-export async function driverOf(dataDir: string, { driver, location, options }: Storage): Promise<DiskDriver> {
+export async function loadDriver(dataDir: string, { driver, location, options }: Storage): Promise<DiskDriver> {
   const folders = async () =>
     location === undefined ? folderDriver(dataDir) : new (await import("./shared-folder.ts")).LocatedDriver(location);
   switch (driver) {

@@ -2,7 +2,7 @@
 import { mkdir, readFile, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { checkedName, noData, noSnapshot, oldestFirst, slow, type OpenSnapshot, type Room, type Snapshot } from "./content.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 
@@ -16,7 +16,7 @@ interface LogicalVolume {
 const lvm = (...words: readonly string[]) => runTool("lvm", words);
 
 const nameOf = (id: string): string => `aether.${id}`;
-const draftOf = (id: string): string => `aether_${id}`;
+const temporaryName = (id: string): string => `aether_${id}`;
 /** Complete. It is the volume's content from the moment that it has this name. */
 const restoredOf = (id: string): string => `aether+${id}`;
 const snapshotOf = (id: string, name: string): string => `${nameOf(id)}+${name}`;
@@ -31,7 +31,7 @@ export class LvmDriver implements DiskDriver {
 
   async probe(): Promise<string | null> {
     if (this.#group === "") return "AETHER_LVM names no volume group";
-    return obstacleOf(this.#pool ? lvm("lvs", `${this.#group}/${this.#pool}`) : lvm("vgs", this.#group));
+    return failureMessage(this.#pool ? lvm("lvs", `${this.#group}/${this.#pool}`) : lvm("vgs", this.#group));
   }
 
   async has(id: string): Promise<boolean> {
@@ -45,8 +45,8 @@ export class LvmDriver implements DiskDriver {
     checkType(id, type, prefer);
     if (found === undefined) {
       // It gets its name when it is complete, so a volume with data is never formatted.
-      await this.#create(draftOf(id), bytes, type);
-      await lvm("lvrename", this.#group, draftOf(id), name);
+      await this.#create(temporaryName(id), bytes, type);
+      await lvm("lvrename", this.#group, temporaryName(id), name);
     } else await this.#grow(id, found, bytes);
     const disk = await this.#open(name, type);
     if (found !== undefined && type === "folder") await runTool("resize2fs", [this.#device(name)], slow);
@@ -61,7 +61,7 @@ export class LvmDriver implements DiskDriver {
 
   async delete(id: string): Promise<void> {
     const snapshots = (await this.listSnapshots(id)).map(({ name }) => snapshotOf(id, name));
-    await this.#remove(restoredOf(id), ...snapshots, nameOf(id), draftOf(id));
+    await this.#remove(restoredOf(id), ...snapshots, nameOf(id), temporaryName(id));
   }
 
   async poolRoom(): Promise<Room | null> {
@@ -107,15 +107,17 @@ export class LvmDriver implements DiskDriver {
       await this.#finishRestore(id);
     } else {
       await this.#activate(snapshot);
-      await this.#restore(id, found.bytes, found.type, (draft) => copyDevice(this.#device(snapshot), this.#device(draft)));
+      await this.#restore(id, found.bytes, found.type, (temporary) =>
+        copyDevice(this.#device(snapshot), this.#device(temporary)),
+      );
     }
   }
 
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const found = (await this.#volumes()).get(nameOf(id));
     if (found !== undefined && found.type !== type) throw new Error(`the volume ${id} is no ${type}`);
-    await this.#restore(id, Math.max(wholeMiB(sizeBytes), found?.bytes ?? 0), type, async (draft) =>
-      fill(await this.#open(draft, type)),
+    await this.#restore(id, Math.max(wholeMiB(sizeBytes), found?.bytes ?? 0), type, async (temporary) =>
+      fill(await this.#open(temporary, type)),
     );
   }
 
@@ -123,17 +125,17 @@ export class LvmDriver implements DiskDriver {
    * Invariant: the volume is untouched until the draft is complete, synced and renamed. That rename is the commit point: after it
    * `#finishRestore` completes the swap, also after a crash.
    */
-  async #restore(id: string, bytes: number, type: Disk["type"], fill: (draft: string) => Promise<void>): Promise<void> {
-    const draft = draftOf(id);
+  async #restore(id: string, bytes: number, type: Disk["type"], fill: (temporary: string) => Promise<void>): Promise<void> {
+    const staging = temporaryName(id);
     await this.#finishRestore(id);
     try {
-      await this.#create(draft, bytes, type);
-      await fill(draft);
-      await this.#unmount(draft);
-      await runTool("sync", ["--", this.#device(draft)], slow);
-      await lvm("lvrename", this.#group, draft, restoredOf(id));
+      await this.#create(staging, bytes, type);
+      await fill(staging);
+      await this.#unmount(staging);
+      await runTool("sync", ["--", this.#device(staging)], slow);
+      await lvm("lvrename", this.#group, staging, restoredOf(id));
     } finally {
-      await this.#remove(draft);
+      await this.#remove(staging);
     }
     await this.#finishRestore(id);
   }

@@ -13,7 +13,7 @@ const defaultOptions = "hard,retry=0,lookupcache=positive";
 const timeoutsMs = { mount: 30_000, answer: 10_000 };
 
 /** By mount point. All who need an export wait for one look at it, so a server that hangs holds one process. */
-const looks = new Map<string, Promise<void>>();
+const probes = new Map<string, Promise<void>>();
 
 export class NfsDriver extends SharedDriver {
   readonly #export: string;
@@ -34,9 +34,9 @@ export class NfsDriver extends SharedDriver {
   }
 
   override async placeOf(id: string): Promise<string> {
-    const look = looks.get(this.#point) ?? this.#reach().finally(() => looks.delete(this.#point));
-    looks.set(this.#point, look);
-    await look;
+    const probe = probes.get(this.#point) ?? this.#reach().finally(() => probes.delete(this.#point));
+    probes.set(this.#point, probe);
+    await probe;
     return join(this.#point, id);
   }
 

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool, ToolError } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { askMonitor } from "../../workloads/runtime/vm/qmp.ts";
 import { checkedName, hasSnapshot, noData, noSnapshot, slow, type Hold, type OpenSnapshot, type Snapshot } from "./content.ts";
 import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
@@ -28,7 +28,7 @@ const readingIn = (folder: string, name: string): string => join(folder, `read-$
 const prefix = "aether-";
 
 const qemuImg = (...words: readonly string[]) => runTool("qemu-img", words, slow);
-const infoOf = async (image: string, format = "qcow2") =>
+const readImageInfo = async (image: string, format = "qcow2") =>
   JSON.parse(await qemuImg("info", "-U", "-f", format, "--output=json", image)) as ImageInfo;
 
 export class Qcow2Driver implements DiskDriver {
@@ -41,7 +41,7 @@ export class Qcow2Driver implements DiskDriver {
     if (folders.placeOf !== undefined) this.placeOf = folders.placeOf.bind(folders);
   }
 
-  probe = async (): Promise<string | null> => (await obstacleOf(qemuImg("--version"))) ?? this.#folders.probe();
+  probe = async (): Promise<string | null> => (await failureMessage(qemuImg("--version"))) ?? this.#folders.probe();
   has = (id: string): Promise<boolean> => this.#folders.has(id);
   attachReader = (id: string): Promise<Disk> => this.#folders.attachReader(id);
   delete = (id: string): Promise<void> => this.#folders.delete(id);
@@ -61,7 +61,7 @@ export class Qcow2Driver implements DiskDriver {
 
   async listSnapshots(id: string): Promise<readonly Snapshot[]> {
     const image = imageIn(await this.#folderOf(id));
-    const { snapshots = [] } = (await isFile(image)) ? await infoOf(image) : {};
+    const { snapshots = [] } = (await isFile(image)) ? await readImageInfo(image) : {};
     return snapshots.flatMap(({ name, "date-sec": seconds }) =>
       name.startsWith(prefix) ? { name: name.slice(prefix.length), at: seconds * 1_000 } : [],
     );
@@ -94,16 +94,16 @@ export class Qcow2Driver implements DiskDriver {
     // An empty folder would count as the volume's data.
     if (isNew) await this.#folders.replace(id, sizeBytes, "folder", ({ path }) => stage(path, path, fill));
     const { path: folder } = await this.attach(id, sizeBytes);
-    if (!isNew) await withScratch(folder, (draft) => stage(draft, folder, fill));
+    if (!isNew) await withScratch(folder, (temporary) => stage(temporary, folder, fill));
     await finishRestore(folder);
   }
 
   #folderOf = async (id: string): Promise<string> => (await this.#folders.attachReader(id)).path;
 }
 
-async function stage(draft: string, folder: string, fill: (stage: Disk) => Promise<void>): Promise<void> {
-  const raw = join(draft, "disk.raw");
-  await fill({ type: "folder", path: draft });
+async function stage(temporary: string, folder: string, fill: (stage: Disk) => Promise<void>): Promise<void> {
+  const raw = join(temporary, "disk.raw");
+  await fill({ type: "folder", path: temporary });
   if (!(await isFile(raw))) throw new Error("this is not a machine's disk: it has no file disk.raw");
   await runTool("sync", ["--", raw], slow);
   await move(raw, restoredIn(folder));
@@ -115,8 +115,8 @@ async function finishRestore(folder: string): Promise<void> {
   if (!(await isFile(raw))) return;
   const convert = (to: string, ...options: readonly string[]) =>
     qemuImg("convert", "-t", "writeback", ...options, "-f", "raw", "-O", "qcow2", raw, to);
-  if ((await isFile(image)) && (await infoOf(image).catch(() => null))?.snapshots !== undefined) {
-    await growImage(image, (await infoOf(raw, "raw"))["virtual-size"]);
+  if ((await isFile(image)) && (await readImageInfo(image).catch(() => null))?.snapshots !== undefined) {
+    await growImage(image, (await readImageInfo(raw, "raw"))["virtual-size"]);
     await convert(image, "-n");
   } else await convert(`${image}.new`).then(() => move(`${image}.new`, image));
   await runTool("rm", ["--", raw]);
@@ -124,7 +124,8 @@ async function finishRestore(folder: string): Promise<void> {
 }
 
 export async function growImage(image: string, bytes: number): Promise<void> {
-  if ((await infoOf(image))["virtual-size"] < bytes) await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
+  if ((await readImageInfo(image))["virtual-size"] < bytes)
+    await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
 }
 
 async function extract(folder: string, name: string, raw: string, signal?: AbortSignal): Promise<void> {

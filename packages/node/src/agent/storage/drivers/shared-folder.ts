@@ -4,7 +4,7 @@
  */
 import { isAbsolute, join } from "node:path";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import {
   companionsOf,
   finishRestore,
@@ -24,7 +24,7 @@ export class SharedDriver extends FolderContent implements DiskDriver {
   }
 
   probe(): Promise<string | null> {
-    return obstacleOf(this.placeOf(""));
+    return failureMessage(this.placeOf(""));
   }
 
   async has(id: string): Promise<boolean> {

@@ -2,7 +2,7 @@
 import { realpath } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
-import { obstacleOf, runTool, tolerate, ToolError } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool, tolerate, ToolError } from "../../workloads/runtime/tool.ts";
 import {
   checkedName,
   hasSnapshot,
@@ -36,7 +36,7 @@ export class ZfsDriver implements DiskDriver {
   datasetOf = (id: string, role?: string): string => `${this.#parent}/${id}${role === undefined ? "" : `:${role}`}`;
 
   probe(): Promise<string | null> {
-    return obstacleOf(this.datasets().then(() => mountPoint(this.#parent)));
+    return failureMessage(this.datasets().then(() => mountPoint(this.#parent)));
   }
 
   async has(id: string): Promise<boolean> {
@@ -48,7 +48,7 @@ export class ZfsDriver implements DiskDriver {
     await this.#finishRestore(id);
     const dataset = this.datasetOf(id);
     if (!(await this.#exists(dataset))) await create(dataset, sizeBytes, prefer);
-    checkType(id, await typeOf(dataset), prefer);
+    checkType(id, await readDiskType(dataset), prefer);
     await grow(dataset, wholeMiB(sizeBytes));
     return this.#open(dataset);
   }
@@ -80,7 +80,7 @@ export class ZfsDriver implements DiskDriver {
   async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
     if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
     const clone = this.datasetOf(id, `read-${name}`);
-    const options = ["-o", "readonly=on", ...((await typeOf(this.datasetOf(id))) === "device" ? hidePartitions : [])];
+    const options = ["-o", "readonly=on", ...((await readDiskType(this.datasetOf(id))) === "device" ? hidePartitions : [])];
     if (!(await this.#exists(clone))) await zfs("clone", ...options, `${this.datasetOf(id)}@${name}`, clone);
     return { ...(await this.#open(clone)), close: () => this.destroy(clone) };
   }
@@ -97,7 +97,7 @@ export class ZfsDriver implements DiskDriver {
     if ((await this.snapshotsOf(dataset)).at(-1)?.name === checkedName(name)) return whenIdle("rollback", `${dataset}@${name}`);
     const old = await this.openSnapshot(id, name);
     try {
-      await this.replace(id, await sizeOf(dataset), old.type, (stage) => copy(old, stage));
+      await this.replace(id, await readSize(dataset), old.type, (stage) => copy(old, stage));
     } finally {
       await old.close();
     }
@@ -108,17 +108,18 @@ export class ZfsDriver implements DiskDriver {
    * `#finishRestore` completes the swap, also after a crash.
    */
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
-    const [dataset, draft] = [this.datasetOf(id), this.datasetOf(id, "draft")];
+    const [dataset, temporary] = [this.datasetOf(id), this.datasetOf(id, "draft")];
     await this.#finishRestore(id);
-    if ((await this.#exists(dataset)) && (await typeOf(dataset)) !== type) throw new Error(`the volume ${id} is no ${type}`);
-    await this.destroy(draft);
+    if ((await this.#exists(dataset)) && (await readDiskType(dataset)) !== type)
+      throw new Error(`the volume ${id} is no ${type}`);
+    await this.destroy(temporary);
     try {
-      await create(draft, sizeBytes, type);
-      await fill(await this.#open(draft));
-      await seal(await this.#open(draft), draft);
-      await rename(draft, this.datasetOf(id, "restored"));
+      await create(temporary, sizeBytes, type);
+      await fill(await this.#open(temporary));
+      await seal(await this.#open(temporary), temporary);
+      await rename(temporary, this.datasetOf(id, "restored"));
     } finally {
-      await this.destroy(draft);
+      await this.destroy(temporary);
     }
     await this.#finishRestore(id);
   }
@@ -129,7 +130,7 @@ export class ZfsDriver implements DiskDriver {
 
   /** The kernel renames a zvol's device in the background. Until then the old name would still lead to it, and pass every check. */
   async awaitRenamed(dataset: string): Promise<void> {
-    if ((await typeOf(dataset)) === "device") await awaitLink(this.#devices, dataset);
+    if ((await readDiskType(dataset)) === "device") await awaitLink(this.#devices, dataset);
   }
 
   /** Fails while the pool is not imported, so that its volumes do not count as deleted. */
@@ -159,7 +160,7 @@ export class ZfsDriver implements DiskDriver {
       await this.destroy(dataset);
       return rename(restored, dataset);
     }
-    await grow(dataset, await sizeOf(restored));
+    await grow(dataset, await readSize(restored));
     const target = await this.#open(dataset);
     if (target.type === "folder") await runTool("find", [target.path, "-mindepth", "1", "-delete"], slow);
     await seal(target, dataset);
@@ -169,7 +170,7 @@ export class ZfsDriver implements DiskDriver {
   }
 
   async #open(dataset: string): Promise<Disk> {
-    if ((await typeOf(dataset)) === "device") return { type: "device", path: await awaitLink(this.#devices, dataset) };
+    if ((await readDiskType(dataset)) === "device") return { type: "device", path: await awaitLink(this.#devices, dataset) };
     if ((await property("mounted", dataset)) !== "yes") await zfs("mount", dataset);
     return { type: "folder", path: await mountPoint(dataset) };
   }
@@ -184,13 +185,14 @@ const create = (dataset: string, bytes: number, type: Disk["type"]) =>
     dataset,
   );
 
-const typeOf = async (dataset: string): Promise<Disk["type"]> =>
+const readDiskType = async (dataset: string): Promise<Disk["type"]> =>
   (await property("type", dataset)) === "volume" ? "device" : "folder";
-const sizeProperty = async (dataset: string): Promise<string> => ((await typeOf(dataset)) === "device" ? "volsize" : "refquota");
-const sizeOf = async (dataset: string): Promise<number> => Number(await property(await sizeProperty(dataset), dataset));
+const sizeProperty = async (dataset: string): Promise<string> =>
+  (await readDiskType(dataset)) === "device" ? "volsize" : "refquota";
+const readSize = async (dataset: string): Promise<number> => Number(await property(await sizeProperty(dataset), dataset));
 
 async function grow(dataset: string, bytes: number): Promise<void> {
-  if ((await sizeOf(dataset)) < bytes) await zfs("set", `${await sizeProperty(dataset)}=${bytes}`, dataset);
+  if ((await readSize(dataset)) < bytes) await zfs("set", `${await sizeProperty(dataset)}=${bytes}`, dataset);
 }
 
 const copy = (from: Disk, to: Disk): Promise<void> => (from.type === "folder" ? copyTree : copyDevice)(from.path, to.path);

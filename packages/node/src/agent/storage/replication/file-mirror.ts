@@ -1,13 +1,13 @@
 /** Replication by differences of files, for a volume that is a folder. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { namesOf } from "../drivers/epoch-mark.ts";
+import { listNames } from "../drivers/epoch-mark.ts";
 import { replicaFolder } from "../drivers/folder.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import type { Mirror } from "./mirror.ts";
 import { receiveFiles } from "./receive.ts";
 import { sendFiles } from "./send.ts";
-import { setAside, unpack } from "./unpack.ts";
+import { moveAway, unpack } from "./unpack.ts";
 
 export const fileMirror = (place: string): Mirror => ({
   place,
@@ -15,10 +15,10 @@ export const fileMirror = (place: string): Mirror => ({
   send: (records, source, signal) => sendFiles(records, place, source, signal),
   receive: (records) => receiveFiles(records, place),
   promote: (index, signal) => unpack(place, index, signal),
-  setAside: () => setAside(place),
+  setAside: () => moveAway(place),
   dropCopy: () => removeTree(replicaFolder(place)),
   async remains() {
-    const paths = (await namesOf(dirname(place))).toSorted().map((name) => join(dirname(place), name));
+    const paths = (await listNames(dirname(place))).toSorted().map((name) => join(dirname(place), name));
     return {
       aside: paths.filter((path) => path.startsWith(`${place}@aside-`)),
       copy: paths.filter((path) => path === replicaFolder(place)),

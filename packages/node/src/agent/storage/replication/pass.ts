@@ -17,7 +17,7 @@ export interface PassOptions {
 const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 /** File times are coarse, and a write sets them before it copies. */
 const settledMs = 2_000;
-const lookedAtOnce = 64;
+const statsAtOnce = 64;
 const zeros = Buffer.alloc(chunkBytes);
 
 export async function pass(folder: string, options: PassOptions): Promise<Listing> {
@@ -44,12 +44,12 @@ class Walk {
       this.#add({ type: "folder", ...inodeOf(path, await handle.stat()) });
       const placeOf = (name: string): Buffer => bytesOf(`/proc/self/fd/${handle.fd}/${name}`);
       const names = (await readdir(placeOf(""), "latin1")).toSorted();
-      const look = async (name: string) => {
+      const statChild = async (name: string) => {
         const child = `${path === "/" ? "" : path}/${name}`;
         return { name, child, stats: await lstat(placeOf(name)).catch(unlessReplaced(child)) };
       };
-      for (let at = 0; at < names.length; at += lookedAtOnce)
-        for (const { name, child, stats } of await Promise.all(names.slice(at, at + lookedAtOnce).map(look)))
+      for (let at = 0; at < names.length; at += statsAtOnce)
+        for (const { name, child, stats } of await Promise.all(names.slice(at, at + statsAtOnce).map(statChild)))
           if (stats !== null) await this.#child(placeOf(name), child, stats).catch(unlessReplaced(child));
     } finally {
       await handle.close();

@@ -20,7 +20,7 @@ turn 1 STOP && echo && timeout "$3" cat`;
 const freezerOf = ({ cgroups }: Writer): string => cgroups.map((cgroup) => join(cgroup, "cgroup.freeze")).find(existsSync) ?? "";
 
 /** The task's own group first, and the sessions of its descendants: each process of PostgreSQL has one. */
-function groupsOf({ pid }: Writer): readonly number[] {
+function findGroups({ pid }: Writer): readonly number[] {
   if (pid === undefined) return [];
   const children = Map.groupBy(
     namesIn("/proc", /^\d+$/).flatMap((name) => processOf(Number(name)) ?? []),
@@ -53,7 +53,14 @@ async function pause<T>(writer: Writer, maxMs: number, work: Work<T>): Promise<T
   const late = new Error(`what the instance keeps changing cannot be read in a pause of ${maxMs / 1_000}s; raise max_pause`);
   if (maxMs === 0) throw late;
   const [freezer, over] = [freezerOf(writer), new AbortController()];
-  const words = ["-c", script, "aether-pause", freezer, freezer === "" ? groupsOf(writer).join(" ") : "", String(maxMs / 1_000)];
+  const words = [
+    "-c",
+    script,
+    "aether-pause",
+    freezer,
+    freezer === "" ? findGroups(writer).join(" ") : "",
+    String(maxMs / 1_000),
+  ];
   const shell = spawn("/bin/sh", words, { detached: true, env: toolEnvironment(), stdio: ["pipe", "pipe", "ignore"] });
   const ended = new Promise((resolve) => shell.once("exit", resolve).once("error", resolve)).then((code) => {
     over.abort(code === 124 ? late : new Error("the instance could not be held in a pause"));
@@ -77,6 +84,6 @@ async function pause<T>(writer: Writer, maxMs: number, work: Work<T>): Promise<T
 /** After the shell was killed. */
 export function thaw(writer: Writer): void {
   if (writer.pid === undefined) return;
-  if (freezerOf(writer) === "") for (const group of groupsOf(writer)) sendSignal(-group, "SIGCONT");
+  if (freezerOf(writer) === "") for (const group of findGroups(writer)) sendSignal(-group, "SIGCONT");
   else writeFileSync(freezerOf(writer), "0");
 }

@@ -7,7 +7,7 @@ import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentPorts } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
 import { DataNotes } from "../drivers/data-notes.ts";
-import { claimEpoch, markOf, ownThreads } from "../drivers/epoch-mark.ts";
+import { claimEpoch, readNewestMark, ownThreads } from "../drivers/epoch-mark.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
 import { ZfsDriver } from "../drivers/zfs.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
@@ -41,14 +41,14 @@ interface Part {
   copy?: AbortController;
 }
 
-const lookMs = 2_000;
+const pollMs = 2_000;
 const leftoversMax = 8;
 
 export class Replicator {
   readonly #o: ReplicatorOptions;
   readonly #parts = new Map<string, Part>();
   readonly #steps = new Map<string, Promise<unknown>>();
-  readonly #timer = setInterval(() => this.#lookAgain(), lookMs).unref();
+  readonly #timer = setInterval(() => this.#recheckLeftovers(), pollMs).unref();
 
   constructor(options: ReplicatorOptions) {
     this.#o = options;
@@ -111,7 +111,7 @@ export class Replicator {
         return claimSendersEpoch(records, mirror).then(() => mirror.receive(records, signal));
       }
       if (!(await mirror.hasData())) throw new Error("the volume's data is missing");
-      await records.write("epoch", JSON.stringify(await markOf(mirror.place)));
+      await records.write("epoch", JSON.stringify(await readNewestMark(mirror.place)));
       const writer = () => this.#writers(id).find(({ pid }) => pid !== undefined);
       end.send({ t: "copied", ...(await mirror.send(records, { maxPauseMs, writer }, signal)) });
     });
@@ -120,7 +120,7 @@ export class Replicator {
   }
 
   /** A task may have ended, or an operator may have deleted a leftover. */
-  #lookAgain(): void {
+  #recheckLeftovers(): void {
     for (const [id, part] of this.#parts) if (part.report?.leftovers.length !== 0 && !this.#steps.has(id)) this.#settle(id, part);
   }
 
@@ -150,7 +150,7 @@ export class Replicator {
     if (holders.primary === node) {
       if (promoted !== null && (await mirror.hasData())) {
         await notePromotion(dataDir, id, promoted);
-        if (compareEpochs(await markOf(mirror.place), promoted) < 0) await claimEpoch(mirror.place, promoted);
+        if (compareEpochs(await readNewestMark(mirror.place), promoted) < 0) await claimEpoch(mirror.place, promoted);
         await mirror.dropCopy();
       }
     } else if (this.#writers(id).length > 0) return undefined;

@@ -2,7 +2,7 @@
 import { createHash, hash, randomBytes } from "node:crypto";
 import { mkdir, open, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { namesOf, syncPath } from "../drivers/epoch-mark.ts";
+import { listNames, syncPath } from "../drivers/epoch-mark.ts";
 import { replicaFolder } from "../drivers/folder.ts";
 import { addEntry, chunksOf, type Entry, type Listing } from "./listing.ts";
 
@@ -83,7 +83,7 @@ export class ReplicaStore {
     const held = new Set(await this.#names("chunks"));
     if (listing.size === 0 || [...needed].some((digest) => !held.has(digest))) throw new Error("the copy is not complete");
     await syncPath(join(this.path, "chunks"));
-    await writeFile(join(this.path, "listing.new"), textOf(listing), { mode: 0o600, flush: true });
+    await writeFile(join(this.path, "listing.new"), serialiseListing(listing), { mode: 0o600, flush: true });
     await rename(join(this.path, "listing.new"), join(this.path, "listing"));
     for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
     await this.#keepOnly("chunks", needed);
@@ -93,10 +93,10 @@ export class ReplicaStore {
     for (const digest of await this.#names(folder)) if (!needed.has(digest)) await rm(join(this.path, folder, digest));
   }
 
-  #names = (folder: string): Promise<readonly string[]> => namesOf(join(this.path, folder));
+  #names = (folder: string): Promise<readonly string[]> => listNames(join(this.path, folder));
 }
 
-function* textOf(listing: Listing): Iterable<string> {
+function* serialiseListing(listing: Listing): Iterable<string> {
   const sum = createHash("sha256");
   let text = "";
   for (const entry of listing.values()) {

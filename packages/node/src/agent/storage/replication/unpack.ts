@@ -15,7 +15,7 @@ import { ReplicaStore } from "./store.ts";
  * Invariant: data that is no longer the primary's is renamed, never deleted. It may hold writes that no copy has, so only an operator removes
  * it.
  */
-export async function setAside(place: string): Promise<void> {
+export async function moveAway(place: string): Promise<void> {
   if (existsSync(restoredFolder(place))) await finishRestore(place);
   if (!existsSync(place)) return;
   const aside = `${place}@aside-${timeText()}`;
@@ -47,7 +47,7 @@ export async function unpack(place: string, index: number, signal: AbortSignal):
       else await symlink(bytesOf(entry.target), path);
     }
     for (const entry of entries.toReversed()) if (entry.type !== "hardlink") await finish(entry, inTree(entry.path));
-    await setAside(place);
+    await moveAway(place);
     await rename(tree, place);
   } finally {
     await removeTree(tree);

@@ -4,7 +4,7 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symli
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { orderOf } from "@aether/core/internal/workloads/exec/order";
+import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
 import type { CopyRequest } from "@aether/core/internal/workloads/exec/routes";
 import { afterAll, expect, it } from "vitest";
 import { folderDriver, volumeFolder } from "../drivers/folder.ts";
@@ -24,7 +24,7 @@ afterAll(() => rmSync(dataDir, { recursive: true }));
 async function copy(t: CopyRequest["t"], path: string): Promise<readonly [number, boolean]> {
   const things = { [`volume/${id}`]: { wanted: "kept", driver: "folder", index: 1, sizeBytes: 0 } };
   const sources = { node: "a1", view: () => ({ ...emptyView, things }), runtimes: { driver: async () => folderDriver(dataDir) } };
-  const { command } = orderOf({ t, placement: "db.0", path, name: "new" }, "0");
+  const { command } = toStreamOrder({ t, placement: "db.0", path, name: "new" }, "0");
   const run = await execInVolume(sources, { id, writes: t === "upload", kind: "container" }, command);
   run.stdin.end(execFileSync("tar", ["-cC", source, "item", "complete"]));
   const [code, archive] = await Promise.all([run.exited, text(run.stdout), text(run.stderr)]);

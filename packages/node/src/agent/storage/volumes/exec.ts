@@ -2,7 +2,7 @@
 import { stat } from "node:fs/promises";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
-import { accountOf } from "../../workloads/runtime/account.ts";
+import { resolveAccount } from "../../workloads/runtime/account.ts";
 import { isTenantUid } from "../../workloads/runtime/confinement.ts";
 import { execute } from "../../workloads/runtime/execution.ts";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
@@ -38,7 +38,7 @@ export async function execInVolume(
   const [isRoot, environment] = [process.getuid?.() === 0, { PATH: systemPath }];
   // Such a process can reach all of the agent's files while it runs, too, and its node may allow no namespaces.
   if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
-  const { uid = 0, gid = 0 } = (kind === "process" ? await accountOf(user) : undefined) ?? {};
+  const { uid = 0, gid = 0 } = (kind === "process" ? await resolveAccount(user) : undefined) ?? {};
   const isOfOwner = kind !== "process" || isTenantUid((await stat(disk.path)).uid);
   const asUser = !isRoot ? "--keep-groups" : isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
   const namespaces = ["unshare", "--mount", "--propagation=slave", ...(isRoot ? [] : ["--map-root-user"])];

@@ -3,7 +3,7 @@ import type { Assignment } from "@aether/core/internal/workloads/placement/assig
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { View } from "../../ports.ts";
-import { accountOf } from "../../workloads/runtime/account.ts";
+import { resolveAccount } from "../../workloads/runtime/account.ts";
 import { tenantAccountOf } from "../../workloads/runtime/confinement.ts";
 import { slow } from "../drivers/content.ts";
 import { DataNotes, refuseForeignData } from "../drivers/data-notes.ts";
@@ -98,12 +98,13 @@ async function refuseLinks(id: string, folder: string): Promise<void> {
     throw new Error(`the volume ${id} has a disk.* that is no plain file; give the machine a volume of another name`);
 }
 
-const ownerOf = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
+const readOwner = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
 
 /** All files, when the top folder has another owner. chown follows no link, and changes the top last. */
 async function giveTo(owner: string, folder: string): Promise<void> {
-  const { uid = process.getuid?.(), gid = process.getgid?.() } = (await accountOf(owner)) ?? {};
-  if ((await ownerOf(folder)) !== `${uid}:${gid}`) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`], slow);
+  const { uid = process.getuid?.(), gid = process.getgid?.() } = (await resolveAccount(owner)) ?? {};
+  if ((await readOwner(folder)) !== `${uid}:${gid}`)
+    await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`], slow);
 }
 
 /** What the runtime would find out itself, if it could not hang on it. */
@@ -111,6 +112,6 @@ async function isOwned(assignment: Assignment, folder: string): Promise<boolean>
   const { template } = assignment;
   if (template.kind === "container")
     return (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) === "";
-  const account = tenantAccountOf(assignment) ?? (await accountOf(template.user));
-  return account === undefined || (await ownerOf(folder)).startsWith(`${account.uid}:`);
+  const account = tenantAccountOf(assignment) ?? (await resolveAccount(template.user));
+  return account === undefined || (await readOwner(folder)).startsWith(`${account.uid}:`);
 }

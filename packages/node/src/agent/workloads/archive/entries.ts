@@ -30,7 +30,7 @@ export class EntryGuard {
     const { type } = entry;
     const { bytes, entries, pathBytes } = this.#limits;
     const unfit = (why: string) => new UnfitArchive(`has the ${type} ${JSON.stringify(entry.path.slice(0, 200))}, ${why}`);
-    const parts = partsOf(entry.path);
+    const parts = splitPath(entry.path);
     const path = parts.join("/");
     if (++this.#count > entries || this.#types.size >= entries) throw new UnfitArchive(`has more than ${entries} entries`);
     if (!((this.#bytes += entry.bytes) <= bytes)) throw new UnfitArchive(`unpacks to more than ${bytes / 2 ** 30} GiB`);
@@ -47,7 +47,7 @@ export class EntryGuard {
     // `tar -r` appends a newer file under the same path.
     const earlier = this.#types.get(path);
     if (earlier !== undefined && (earlier !== type || type === "link")) throw unfit(`and a ${earlier} of the same path`);
-    const target = type === "hard link" ? partsOf(entry.target).join("/") : entry.target;
+    const target = type === "hard link" ? splitPath(entry.target).join("/") : entry.target;
     if (type === "hard link" && this.#types.get(target) !== "file") throw unfit("which names no earlier file");
     if (type === "link" && !staysInside(target, parts.length - 1))
       throw unfit(`which leads out of the folder, to ${JSON.stringify(target.slice(0, 200))}`);
@@ -56,11 +56,11 @@ export class EntryGuard {
   }
 }
 
-const partsOf = (path: string): string[] => path.split("/").filter((part) => part !== "" && part !== ".");
+const splitPath = (path: string): string[] => path.split("/").filter((part) => part !== "" && part !== ".");
 
 /** ".." may only come first: after another link it would climb from wherever that one leads. */
 function staysInside(target: string, depth: number): boolean {
-  const parts = partsOf(target);
+  const parts = splitPath(target);
   const climbs = parts.lastIndexOf("..") + 1;
   return /^[^/]/.test(target) && climbs <= depth && parts.slice(0, climbs).every((part) => part === "..");
 }

@@ -9,7 +9,7 @@ import { agentArtifactsPath, shortDigest } from "@aether/core/internal/workloads
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { ArtifactFolder, NoRoom, type ArtifactSource } from "./folder.ts";
 import { MemberBusy, requestRange, silenceMs } from "./request.ts";
-import { clusterOfMember, keysOf } from "../../link/keys.ts";
+import { clusterOfMember, parsePublicKeys } from "../../link/keys.ts";
 
 /** PEM texts, and the members' agent ports. */
 export interface MemberAccess {
@@ -112,7 +112,7 @@ export const memberSource = (
     try {
       await once(socket, "secureConnect", { signal });
       const shown = socket.getPeerX509Certificate();
-      if (typeof (shown && clusterOfMember(shown, ...keysOf(ca))) !== "string")
+      if (typeof (shown && clusterOfMember(shown, ...parsePublicKeys(ca))) !== "string")
         throw new Error("it is no member of this cluster");
       return await requestRange(request({ path: agentArtifactsPath + digest, createConnection: () => socket, signal }), offset);
     } catch (error) {

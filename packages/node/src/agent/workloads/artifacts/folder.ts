@@ -57,11 +57,11 @@ export class ArtifactFolder {
   /** Hashes the file, unless that was done within `ageMs` and it looks unchanged. A damaged one is deleted, an unreadable one set aside. */
   async verify(digest: string, signal: AbortSignal, ageMs = verifiedMs): Promise<"sound" | "missing" | "damaged"> {
     const file = this.fileOf(digest);
-    const stamp = await stampOf(file).catch(orMissing);
+    const stamp = await readFileStamp(file).catch(orMissing);
     if (stamp === undefined) return this.#readAgain(digest, signal);
     const last = this.#verified.get(digest);
     if (last?.stamp === stamp && this.#now() - last.at < ageMs) return "sound";
-    return (await this.#keepIfSound(digest, file, signal)) ? "sound" : "damaged";
+    return (await this.#keepIfIntact(digest, file, signal)) ? "sound" : "damaged";
   }
 
   /** Rejects with {@link NoRoom} unless so many more bytes leave the disk's reserve free. */
@@ -89,13 +89,13 @@ export class ArtifactFolder {
   /** Makes the part the file, or deletes it and rejects with {@link DigestMismatch}. */
   async seal(digest: string, signal: AbortSignal): Promise<void> {
     const part = this.#partOf(digest);
-    if (!(await this.#keepIfSound(digest, part, signal)))
+    if (!(await this.#keepIfIntact(digest, part, signal)))
       throw new DigestMismatch("the bytes do not match their SHA-256, and were discarded");
     await chmod(part, 0o555);
     await sync(part);
     await rename(part, this.fileOf(digest));
     await sync(this.path);
-    await rm(this.#asideOf(digest), { force: true });
+    await rm(this.#quarantinePath(digest), { force: true });
     await sync(dirname(this.path));
   }
 
@@ -143,25 +143,25 @@ export class ArtifactFolder {
     await this.seal(digest, signal);
   }
 
-  async #keepIfSound(digest: string, file: string, signal: AbortSignal): Promise<boolean> {
-    const stamp = await stampOf(file);
+  async #keepIfIntact(digest: string, file: string, signal: AbortSignal): Promise<boolean> {
+    const stamp = await readFileStamp(file);
     const found = await digestOfFile(file, signal).catch((error: unknown) => {
       if (codeOf(error) !== "EIO") throw error;
     });
     if (found === digest) this.#verified.set(digest, { stamp, at: this.#now() });
-    else if (found === undefined && file !== this.#partOf(digest)) await rename(file, this.#asideOf(digest));
+    else if (found === undefined && file !== this.#partOf(digest)) await rename(file, this.#quarantinePath(digest));
     else await rm(file, { force: true });
     return found === digest;
   }
 
   /** An I/O error may pass, and the file may be the only copy. */
   async #readAgain(digest: string, signal: AbortSignal): Promise<"sound" | "missing"> {
-    if ((await this.#keepIfSound(digest, this.#asideOf(digest), signal).catch(orMissing)) !== true) return "missing";
-    await rename(this.#asideOf(digest), this.fileOf(digest));
+    if ((await this.#keepIfIntact(digest, this.#quarantinePath(digest), signal).catch(orMissing)) !== true) return "missing";
+    await rename(this.#quarantinePath(digest), this.fileOf(digest));
     return "sound";
   }
 
-  #asideOf = (digest: string): string => `${this.fileOf(digest)}.unreadable`;
+  #quarantinePath = (digest: string): string => `${this.fileOf(digest)}.unreadable`;
   #partOf = (digest: string): string => `${this.fileOf(digest)}.part`;
 
   async #list(): Promise<{ readonly digest: string; readonly isPart: boolean }[]> {
@@ -224,7 +224,7 @@ async function sync(path: string): Promise<void> {
   }
 }
 
-const stampOf = (file: string): Promise<string> => stat(file).then(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`);
+const readFileStamp = (file: string): Promise<string> => stat(file).then(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`);
 const mib = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? "";
 

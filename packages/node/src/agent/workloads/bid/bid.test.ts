@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
 import { Needs } from "./needs.ts";
-import { conditionOf, cpuSupply, diskSupply, memorySupply } from "./offer.ts";
+import { summariseHardwareHealth, cpuSupply, diskSupply, memorySupply } from "./offer.ts";
 
 describe("an offer", () => {
   const start = { count: 4, busy: 0, idle: 0, steal: 0 };
@@ -20,7 +20,7 @@ describe("an offer", () => {
     ];
     expect(supplies).toEqual(["unknown", "unknown", "unknown"]);
     const wear = [{ device: "sda", usedPercent: "unknown", failing: false }] as const;
-    expect(conditionOf({ temperatures: [], wear })).toEqual({ thermalMargin: "unknown", wear: "unknown" });
+    expect(summariseHardwareHealth({ temperatures: [], wear })).toEqual({ thermalMargin: "unknown", wear: "unknown" });
   });
 
   it("has the margin of the sensor nearest to its limit, and the most worn disk", () => {
@@ -29,7 +29,7 @@ describe("an offer", () => {
       { sensor: "board", celsius: 67.5, highCelsius: "unknown", criticalCelsius: "unknown" },
     ] as const;
     const wear = [3, 40].map((usedPercent) => ({ device: "d", usedPercent, failing: false }));
-    expect(conditionOf({ temperatures, wear })).toEqual({ thermalMargin: 12, wear: 40 });
+    expect(summariseHardwareHealth({ temperatures, wear })).toEqual({ thermalMargin: 12, wear: 40 });
   });
 });
 

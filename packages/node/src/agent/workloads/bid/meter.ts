@@ -75,7 +75,7 @@ export class Meter {
     if (performance.now() >= this.#shown.dueAt) this.#shown.measured = this.#measureShown(all);
     await Promise.race([this.#shown.measured, sleep(diskMs.wait, undefined, { ref: false })]);
     const usages = Array.from(this.#usesOf(tasks), ({ task, cpuMs, memoryBytes }) => {
-      const [own, ...volumes] = foldersOf(task).map((folder) => this.#shown.bytes.get(folder));
+      const [own, ...volumes] = listMeteredFolders(task).map((folder) => this.#shown.bytes.get(folder));
       const diskBytes = own === undefined ? null : volumes.reduce((sum: number, bytes = 0) => sum + bytes, own);
       // A container's processes are no children of podman, so without a cgroup only podman would be counted.
       if (task.template.kind === "container" && this.#launcher.locate(task).cgroups.length === 0)
@@ -91,11 +91,11 @@ export class Meter {
   async #measureShown(tasks: readonly Task[]): Promise<void> {
     const began = performance.now();
     this.#shown.dueAt = Infinity;
-    this.#shown.bytes = await sizesOf([...new Set(tasks.flatMap(foldersOf))]);
+    this.#shown.bytes = await measureFolders([...new Set(tasks.flatMap(listMeteredFolders))]);
     this.#shown.dueAt = performance.now() + Math.max(diskMs.restMin, 10 * (performance.now() - began));
   }
 
-  *#usesOf(tasks: readonly Task[]): Generator<ReturnType<typeof useOf> & { readonly task: Task }> {
+  *#usesOf(tasks: readonly Task[]): Generator<ReturnType<typeof measureUsage> & { readonly task: Task }> {
     let sessions: Map<number | undefined, number[]> | undefined;
     const pidsOfSession = (leader: number): readonly number[] =>
       (sessions ??= Map.groupBy(namesIn("/proc", /^\d+$/).map(Number), (pid) => processOf(pid)?.session)).get(leader) ?? [];
@@ -104,13 +104,14 @@ export class Meter {
         cgroups: [cgroup],
         pid,
       } = this.#launcher.locate(task);
-      if (pid !== undefined) yield { task, ...useOf(cgroup, () => (cgroup === undefined ? pidsOfSession(pid) : pidsIn(cgroup))) };
+      if (pid !== undefined)
+        yield { task, ...measureUsage(cgroup, () => (cgroup === undefined ? pidsOfSession(pid) : pidsIn(cgroup))) };
     }
   }
 
   /** Resolves with the processes that have written more than they reserved. */
   async measureFolders(tasks: readonly Task[], view: View): Promise<readonly { readonly task: Task; readonly bytes: number }[]> {
-    this.#folderBytes = await sizesOf([...this.#reservedFolders(tasks, view).keys()]);
+    this.#folderBytes = await measureFolders([...this.#reservedFolders(tasks, view).keys()]);
     const above = [];
     for (const task of tasks.filter(({ template }) => template.kind === "process")) {
       let bytes = (this.#folderBytes.get(workFolderOf(task)) ?? 0) + (this.#folderBytes.get(tmpFolderOf(task)) ?? 0);
@@ -142,13 +143,13 @@ export class Meter {
 }
 
 /** Its own first. Shared volumes are no use of the node's disks, and a dead server would hang `du`. */
-const foldersOf = (task: Task): readonly string[] => [
+const listMeteredFolders = (task: Task): readonly string[] => [
   task.template.kind === "process" ? workFolderOf(task) : task.folder,
   ...task.template.volumes.flatMap(({ name, driver }) => (isShared(driver) ? [] : (task.volumes[name]?.path ?? []))),
 ];
 
 /** From the cgroup where that counts it, else from the processes. */
-function useOf(
+function measureUsage(
   cgroup: string | undefined,
   pids: () => readonly number[],
 ): { readonly cpuMs: number; readonly memoryBytes: number } {
@@ -163,7 +164,7 @@ function useOf(
 }
 
 /** du fails when a file vanishes under it, and still prints the sizes. */
-async function sizesOf(folders: readonly string[]): Promise<Map<string, number>> {
+async function measureFolders(folders: readonly string[]): Promise<Map<string, number>> {
   if (folders.length === 0) return new Map();
   const { stdout: output } = await runToEnd("nice", ["du", "-skx", "--", ...folders], { timeout: 300_000 });
   return new Map([...output.matchAll(/^(\d+)\t(.*)$/gm)].map(([, kib, folder = ""]) => [folder, 1_024 * Number(kib)]));

@@ -8,7 +8,7 @@ import { lackOfPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
 import { lackOfUser } from "../runtime/account.ts";
 import type { Runtimes } from "../runtime/list.ts";
-import { squattersOf } from "../runtime/port-filter.ts";
+import { findSquatters } from "../runtime/port-filter.ts";
 import { lackOfProgram } from "../runtime/process.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { reasonOf } from "../tasks/record.ts";
@@ -108,7 +108,7 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
       );
       const lack = isOurs ? null : await lackOfPort(Number(first), second);
       // A squatter is evicted when the owner comes.
-      return lack === null || (await squattersOf(Number(first), second, tasks)).length > 0 ? null : lack;
+      return lack === null || (await findSquatters(Number(first), second, tasks)).length > 0 ? null : lack;
     }
     default:
       return need === fetchNeed ? null : runtimes.probe(need);

@@ -36,7 +36,7 @@ export const diskSupply = (
   ours: number,
 ): Supply => supplyOf(bsize * (blocks - bfree + bavail), bsize * (blocks - bfree) - ours);
 
-export function conditionOf({
+export function summariseHardwareHealth({
   temperatures,
   wear,
 }: Pick<Telemetry, "temperatures" | "wear">): Pick<Offer, "thermalMargin" | "wear"> {

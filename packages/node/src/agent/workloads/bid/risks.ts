@@ -2,12 +2,12 @@
 import { realpath, stat } from "node:fs/promises";
 import type { BidRequest } from "@aether/core/internal/workloads/bid/protocol";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import { needsOf } from "@aether/core/internal/workloads/spec/needs";
+import { requiredCapabilities } from "@aether/core/internal/workloads/spec/needs";
 import { lackOfFilter } from "../../delivery/dns/tenant-filter.ts";
-import { accountOf, lackOfSwitch } from "../runtime/account.ts";
+import { resolveAccount, whyCannotSwitchUser } from "../runtime/account.ts";
 import { tenantUids } from "../runtime/confinement.ts";
 import { lackOfPortFilter } from "../runtime/port-filter.ts";
-import { obstacleOf, runTool } from "../runtime/tool.ts";
+import { failureMessage, runTool } from "../runtime/tool.ts";
 
 type Lacks = Readonly<Record<string, string>>;
 
@@ -53,7 +53,7 @@ export class Risks {
   async refusalOf({ template, isolation = [] }: Assignment, lackOf: (need: string) => Promise<string | null>) {
     const probed: Record<string, string> = {};
     for (const need of isolation) await lackOf(need).then((why) => why !== null && (probed[need] = why));
-    return Object.values(await this.lacks([{ needs: needsOf(template, undefined) }], probed))[0] ?? null;
+    return Object.values(await this.lacks([{ needs: requiredCapabilities(template, undefined) }], probed))[0] ?? null;
   }
 
   async #wayToMember(need: string): Promise<string | null> {
@@ -65,7 +65,7 @@ export class Risks {
       return guarded.some(isWay) ? "such a mount" : null;
     }
     // A user that cannot be looked up is a lack of its own.
-    const [account, owner] = await Promise.all([accountOf(what).catch(() => null), stat(memberFolder).catch(() => null)]);
+    const [account, owner] = await Promise.all([resolveAccount(what).catch(() => null), stat(memberFolder).catch(() => null)]);
     return account !== null && [0, owner?.uid].includes(account?.uid ?? process.getuid?.()) ? `the user ${what}` : null;
   }
 
@@ -80,8 +80,8 @@ export async function lackOfIsolation(runtime: string): Promise<string | null> {
   if (process.getuid?.() !== 0) return "its agent does not run as root";
   const probes =
     runtime === "qemu"
-      ? [obstacleOf(runTool("setpriv", ["--version"]))]
-      : [lackOfSwitch({ name: null, uid: tenantUids.from, gid: tenantUids.from }), lackOfPortFilter()];
+      ? [failureMessage(runTool("setpriv", ["--version"]))]
+      : [whyCannotSwitchUser({ name: null, uid: tenantUids.from, gid: tenantUids.from }), lackOfPortFilter()];
   // The remedy must fit behind it.
   return (await Promise.all([lackOfFilter(), ...probes])).find((lack) => lack !== null)?.slice(0, 100) ?? null;
 }

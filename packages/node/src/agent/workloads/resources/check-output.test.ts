@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
-import { excerptOf } from "./check-output.ts";
+import { redactedExcerpt } from "./check-output.ts";
 
 const secret = 'pä55/w"rd+7Kq2xZ9mT4';
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 it("output becomes one short line of plain text", () => {
-  expect(excerptOf("\u001B[31mno\u001B[0m\r\n\tdata\u202Ebase\0", [], "start")).toBe("no database");
-  expect(excerptOf(`a${"x".repeat(5_000)}z`, [], "start")).toBe(`a${"x".repeat(199)}…`);
-  expect(excerptOf(`a${"x".repeat(5_000)}z`, [], "end")).toBe(`…${"x".repeat(199)}z`);
+  expect(redactedExcerpt("\u001B[31mno\u001B[0m\r\n\tdata\u202Ebase\0", [], "start")).toBe("no database");
+  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [], "start")).toBe(`a${"x".repeat(199)}…`);
+  expect(redactedExcerpt(`a${"x".repeat(5_000)}z`, [], "end")).toBe(`…${"x".repeat(199)}z`);
 });
 
 it.each([
@@ -19,15 +19,15 @@ it.each([
   ["in hex", secret, Buffer.from(secret).toString("hex")],
   ["of which one line is printed", "first line\nk3y", "k3y"],
 ])("a secret %s is hidden", (_how, value, printed) => {
-  expect(excerptOf(`denied for ${printed} at db`, [value], "end")).toBe("denied for *** at db");
+  expect(redactedExcerpt(`denied for ${printed} at db`, [value], "end")).toBe("denied for *** at db");
 });
 
 it.each(["a:", "ab:", "abc:"])("a secret in Basic authentication after %s is hidden", (user) => {
   const userChars = Math.ceil((user.length * 4) / 3);
-  expect(excerptOf(base64(user + secret), [secret], "end")).toMatch(new RegExp(`^.{${userChars}}\\*{3}.?=*$`));
+  expect(redactedExcerpt(base64(user + secret), [secret], "end")).toMatch(new RegExp(`^.{${userChars}}\\*{3}.?=*$`));
 });
 
 it("a secret that the cut divides is hidden", () => {
-  expect(excerptOf(`${"-".repeat(197)}${secret}`, [secret], "start")).toBe(`${"-".repeat(197)}***…`);
-  expect(excerptOf(`${secret}${"-".repeat(197)}`, [secret], "end")).toBe(`…***${"-".repeat(197)}`);
+  expect(redactedExcerpt(`${"-".repeat(197)}${secret}`, [secret], "start")).toBe(`${"-".repeat(197)}***…`);
+  expect(redactedExcerpt(`${secret}${"-".repeat(197)}`, [secret], "end")).toBe(`…***${"-".repeat(197)}`);
 });

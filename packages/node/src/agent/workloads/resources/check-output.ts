@@ -6,7 +6,7 @@ const shownCharsMax = 200;
 const pieceChars = 8;
 
 /** `keep`: the side that is shown of a long text. */
-export function excerptOf(output: string, secrets: readonly string[], keep: "start" | "end"): string {
+export function redactedExcerpt(output: string, secrets: readonly string[], keep: "start" | "end"): string {
   const cut = (text: string, chars: number): string => (keep === "start" ? text.slice(0, chars) : text.slice(-chars));
   const whole = plain(output);
   // The margin lets a secret be recognised that the cut divides.
@@ -25,7 +25,7 @@ const plain = (text: string): string =>
 /** 1 for each character of `text` that may be of a secret. */
 function hiddenIn(text: string, secrets: readonly string[]): Uint8Array {
   const hidden = new Uint8Array(text.length);
-  for (const form of new Set(secrets.flatMap(formsOf))) {
+  for (const form of new Set(secrets.flatMap(encodedForms))) {
     const chars = Math.min(pieceChars, form.length);
     for (let at = 0; at + chars <= text.length; at++)
       if (form.includes(text.slice(at, at + chars))) hidden.fill(1, at, at + chars);
@@ -34,7 +34,7 @@ function hiddenIn(text: string, secrets: readonly string[]): Uint8Array {
 }
 
 /** As it is, and as in a URL, JSON, hex and Base64, where it may begin at any of three bytes, as in Basic authentication. */
-function formsOf(secret: string): readonly string[] {
+function encodedForms(secret: string): readonly string[] {
   const bytes = Buffer.from(secret);
   // Without the first and last character, which also depend on the bytes beside the secret.
   const base64 = [0, 1, 2].map((before) =>

@@ -9,7 +9,7 @@ import type { InstanceCheck } from "@aether/core/internal/delivery/routing/spec"
 import { portOfCheck, visitorHeaders, type Check, type CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import { fillText } from "../runtime/references.ts";
 import type { Execution, Task } from "../runtime/runtime.ts";
-import { excerptOf } from "./check-output.ts";
+import { redactedExcerpt } from "./check-output.ts";
 import { withSecrets } from "./secrets.ts";
 import type { TaskSecrets } from "./task-secrets.ts";
 
@@ -35,7 +35,7 @@ export async function checkHealth(
       : await askPort(task, check, signal, secrets);
   if (failure === undefined) return;
   const values = failure.output === "" ? undefined : await secrets?.valuesOf(task).catch(() => undefined);
-  const excerpt = values === undefined ? "" : excerptOf(failure.output, values, check.type === "exec" ? "end" : "start");
+  const excerpt = values === undefined ? "" : redactedExcerpt(failure.output, values, check.type === "exec" ? "end" : "start");
   throw new Error(excerpt === "" ? failure.reason : `${failure.reason}: ${excerpt}`);
 }
 
@@ -54,7 +54,7 @@ async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: S
   const http = check.type !== "tcp" && {
     path,
     isTls: declared?.protocol === "https",
-    headers: await headersOf(task, check, secrets),
+    headers: await resolveHeaders(task, check, secrets),
   };
   return ask(task.host, { port, ...http }, signal).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ECONNREFUSED" || declared === undefined) throw error;
@@ -88,7 +88,7 @@ async function ask(host: string, check: Omit<InstanceCheck, "timeoutMs">, signal
   return { reason: `GET ${path} was answered with ${statusCode}`, output };
 }
 
-async function headersOf(task: Task, check: Check, secrets: Secrets | undefined): Promise<Record<string, string>> {
+async function resolveHeaders(task: Task, check: Check, secrets: Secrets | undefined): Promise<Record<string, string>> {
   const headers = { ...visitorHeaders(task.template, check) };
   // Of two names that differ only in case, Node sends the later.
   for (const [name, text] of Object.entries(check.headers ?? {}))

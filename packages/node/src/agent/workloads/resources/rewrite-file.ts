@@ -9,10 +9,10 @@ export async function rewriteFile(path: string, bytes: Buffer, isBound: boolean)
     await truncate(path, bytes.length);
     return chmod(path, mode);
   }
-  const draft = `${path}.new`;
-  await rm(draft, { force: true });
-  await writeFile(draft, bytes, { mode: 0o600 });
-  await chown(draft, uid, gid);
-  await chmod(draft, mode);
-  await rename(draft, path);
+  const temporary = `${path}.new`;
+  await rm(temporary, { force: true });
+  await writeFile(temporary, bytes, { mode: 0o600 });
+  await chown(temporary, uid, gid);
+  await chmod(temporary, mode);
+  await rename(temporary, path);
 }

@@ -42,19 +42,19 @@ export const copyOnDisk = (folder: AgentFolder, agentKey: string, file: string) 
 });
 
 /** `owner`: a task's id, or a text that is none. */
-const keyOf = (agentKey: string, owner: string): Buffer =>
+const deriveKey = (agentKey: string, owner: string): Buffer =>
   Buffer.from(hkdfSync("sha256", agentKey, "aether-sealed-secrets", owner, 32));
 
 function seal(agentKey: string, owner: string, copy: Copy): string {
   const nonce = randomBytes(nonceBytes);
-  const cipher = createCipheriv(algorithm, keyOf(agentKey, owner), nonce);
+  const cipher = createCipheriv(algorithm, deriveKey(agentKey, owner), nonce);
   return Buffer.concat([nonce, cipher.update(JSON.stringify([...copy])), cipher.final(), cipher.getAuthTag()]).toString("base64");
 }
 
 function unseal(agentKey: string, owner: string, sealed: string | null): Copy {
   if (sealed === null || sealed === "") return new Map();
   const bytes = Buffer.from(sealed, "base64");
-  const decipher = createDecipheriv(algorithm, keyOf(agentKey, owner), bytes.subarray(0, nonceBytes), {
+  const decipher = createDecipheriv(algorithm, deriveKey(agentKey, owner), bytes.subarray(0, nonceBytes), {
     authTagLength: tagBytes,
   });
   decipher.setAuthTag(bytes.subarray(-tagBytes));

@@ -45,7 +45,7 @@ export const withSecrets = (text: string, tenant: string | null, secretOf: Secre
   text.replaceAll(secretPieces, (_piece, inner?: string) => {
     if (inner === undefined) return "${";
     const reference = referenceIn(inner, tenant);
-    return textOf(reference, secretOf(reference.path, reference));
+    return extractSecretText(reference, secretOf(reference.path, reference));
   });
 
 export const wholeReference = /^\$\{secrets:([^{}]*)\}$/;
@@ -64,7 +64,7 @@ function referenceIn(inner: string, tenant: string | null): SecretReference {
   return { ...reference, path: inTenant(reference.path, tenant) };
 }
 
-export function textOf(reference: SecretReference, value: string | Buffer): string {
+export function extractSecretText(reference: SecretReference, value: string | Buffer): string {
   if (typeof value === "string") {
     const { text, faults } = replaceReferences(`\${secrets:${referenceText(reference)}}`, { env: {}, readSecret: () => value });
     if (faults[0] !== undefined) throw new Error(faults[0].message);

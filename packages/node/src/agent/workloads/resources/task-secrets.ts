@@ -9,7 +9,7 @@ import type { SecretOutage } from "../tasks/ports.ts";
 import { reasonOf } from "../tasks/record.ts";
 import { isOutage, type FetchSecrets } from "./fetch-secrets.ts";
 import { SecretCopies, type Copy } from "./secret-copies.ts";
-import { hasSecretFile, secretsIn, textOf, wholeReference, type SecretOf } from "./secrets.ts";
+import { hasSecretFile, secretsIn, extractSecretText, wholeReference, type SecretOf } from "./secrets.ts";
 
 export interface SecretSources extends Pick<AgentPorts, "log"> {
   readonly folder: AgentFolder;
@@ -38,7 +38,7 @@ function textFault({ template, tenant }: Task, { values }: Kept): string | undef
   const files = template.files.flatMap(({ content }) => (wholeReference.test(content) ? [] : content));
   try {
     for (const reference of referencesIn([...startTextsOf(template), ...files], tenant))
-      textOf(reference, Buffer.from(values.get(fetchedKey(reference)) ?? "", "base64"));
+      extractSecretText(reference, Buffer.from(values.get(fetchedKey(reference)) ?? "", "base64"));
     return undefined;
   } catch (error) {
     return reasonOf(error);
@@ -49,7 +49,7 @@ const givenMax = 1_000;
 
 function note({ given }: Kept, reference: SecretReference, value: string | Buffer): string | Buffer {
   try {
-    given.add(textOf(reference, value));
+    given.add(extractSecretText(reference, value));
   } catch {
     given.add(value.toString());
   }
@@ -165,8 +165,8 @@ export class TaskSecrets {
     for (const [at, reference] of references.entries()) {
       const answer = answers[at];
       if (answer === undefined || !("value" in answer)) continue;
-      const own = textOf(reference, secretsIn(this.#s.folder.path)(reference.path));
-      if (own !== textOf(reference, Buffer.from(answer.value, "base64")))
+      const own = extractSecretText(reference, secretsIn(this.#s.folder.path)(reference.path));
+      if (own !== extractSecretText(reference, Buffer.from(answer.value, "base64")))
         this.#warn(
           "secret-hidden",
           task,

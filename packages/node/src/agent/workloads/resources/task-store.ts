@@ -33,7 +33,7 @@ export class TaskStore {
   /** A damaged record cannot say whether its task has run. So `kill` ends that task, and it counts as stopped. */
   async load(kill: (id: string) => Promise<void>): Promise<StoredWork> {
     const records: TaskRecord[] = [];
-    for (const id of (await namesOf(this.path)).filter(isId)) {
+    for (const id of (await listFolder(this.path)).filter(isId)) {
       const record = await this.#folder.read<TaskRecord>(join("tasks", id, recordName)).catch(async (error: unknown) => {
         if (!(error instanceof AgentFault) || error.kind !== "damaged") throw error;
         await kill(id);
@@ -55,7 +55,7 @@ export class TaskStore {
 
   /** Leaves the record and the log. */
   async trim(id: string): Promise<void> {
-    for (const name of await namesOf(join(this.path, id)))
+    for (const name of await listFolder(join(this.path, id)))
       if (name !== recordName && !name.startsWith(logName)) await removeTree(join(this.path, id, name));
   }
 
@@ -73,4 +73,4 @@ export class TaskStore {
   }
 }
 
-const namesOf = (folder: string): Promise<readonly string[]> => (existsSync(folder) ? readdir(folder) : Promise.resolve([]));
+const listFolder = (folder: string): Promise<readonly string[]> => (existsSync(folder) ? readdir(folder) : Promise.resolve([]));

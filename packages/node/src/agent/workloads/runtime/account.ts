@@ -11,18 +11,18 @@ import { withReadOnlyVolumes } from "./read-only.ts";
 import { mountLines, withResolver } from "./resolver-mounts.ts";
 import type { Account, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
-import { obstacleOf, runTool, ToolError } from "./tool.ts";
+import { failureMessage, runTool, ToolError } from "./tool.ts";
 import { workFolderOf } from "./work-folder.ts";
 
 /** The exit code of getent(1). */
 const notFound = 2;
 
 /** `user` is USER[:GROUP], by name or number. Undefined: the agent's own. */
-export async function accountOf(user = process.env["AETHER_WORKLOAD_USER"] ?? ""): Promise<Account | undefined> {
+export async function resolveAccount(user = process.env["AETHER_WORKLOAD_USER"] ?? ""): Promise<Account | undefined> {
   if (user === "") return undefined;
   const [login = "", group] = user.split(":");
-  const [name = null, , uid = login, ownGid = login] = await entryOf("passwd", login);
-  const gid = group === undefined ? ownGid : ((await entryOf("group", group))[2] ?? group);
+  const [name = null, , uid = login, ownGid = login] = await lookUpEntry("passwd", login);
+  const gid = group === undefined ? ownGid : ((await lookUpEntry("group", group))[2] ?? group);
   if (Number(uid) === process.getuid?.() && (group === undefined || Number(gid) === process.getgid?.())) return undefined;
   if (process.getuid?.() !== 0) throw new Error(`the user ${user} needs an agent that runs as root`);
   return { name, uid: Number(uid), gid: Number(gid) };
@@ -31,19 +31,19 @@ export async function accountOf(user = process.env["AETHER_WORKLOAD_USER"] ?? ""
 /** The user of its process. A tenant's process that cannot be confined does not start. */
 export async function accountFor(assignment: Assignment): Promise<Account | undefined> {
   const own = tenantAccountOf(assignment);
-  if (own === undefined) return assignment.template.kind === "process" ? accountOf(assignment.template.user) : undefined;
-  const why = await lackOfSwitch(own);
+  if (own === undefined) return assignment.template.kind === "process" ? resolveAccount(assignment.template.user) : undefined;
+  const why = await whyCannotSwitchUser(own);
   if (why === null) return own;
   throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
 }
 
 /** Why no process can run as this user, or null. */
 export const lackOfUser = (user?: string): Promise<string | null> =>
-  obstacleOf(accountOf(user).then((account) => account && trySwitch(account)));
+  failureMessage(resolveAccount(user).then((account) => account && trySwitchUser(account)));
 
-export const lackOfSwitch = (account: Account): Promise<string | null> => obstacleOf(trySwitch(account));
+export const whyCannotSwitchUser = (account: Account): Promise<string | null> => failureMessage(trySwitchUser(account));
 
-const trySwitch = (account: Account) => runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"]);
+const trySwitchUser = (account: Account) => runTool("unshare", ["--mount", "setpriv", ...setprivOptions(account), "true"]);
 
 /**
  * Whether a process of root gets its folder at a path that children which drop privileges can pass, as nginx's workers do. That path exists
@@ -51,7 +51,7 @@ const trySwitch = (account: Account) => runTool("unshare", ["--mount", "setpriv"
  */
 export async function opensFolder({ kind, references, unpack }: Template): Promise<boolean> {
   if (kind !== "process" || (references ?? unpack) === undefined || process.getuid?.() !== 0) return false;
-  return (await obstacleOf(runTool("unshare", ["--mount", "true"]))) === null;
+  return (await failureMessage(runTool("unshare", ["--mount", "true"]))) === null;
 }
 
 /** A volume without an owner or mode is closed to other users anyway, and keeps its lasting path. */
@@ -69,7 +69,7 @@ export async function handOver(task: Task, account: Account, runFolder: string):
   const { uid, gid } = account;
   await chmod(runFolder, 0o711);
   if (isConfined(task)) await prepareConfinement(task, account, homeOf(task));
-  for (const { folder, mountPoint, isOwned } of mountsOf(task)) {
+  for (const { folder, mountPoint, isOwned } of listMounts(task)) {
     await mkdir(mountPoint, { recursive: true });
     if (!(isOwned ?? (await stat(folder)).uid === uid)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
   }
@@ -78,7 +78,7 @@ export async function handOver(task: Task, account: Account, runFolder: string):
 /** Makes the mount points of an open task. */
 export async function openUp(task: Task, runFolder: string): Promise<void> {
   await chmod(runFolder, 0o711);
-  for (const { mountPoint } of mountsOf(task)) await mkdir(mountPoint, { recursive: true });
+  for (const { mountPoint } of listMounts(task)) await mkdir(mountPoint, { recursive: true });
 }
 
 /** Its PATH may be the workload's. */
@@ -102,7 +102,7 @@ export function asAccount(task: Task, program: Program): Program {
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
     ...(isConfined(task) ? confinementLines(task) : []),
-    `exec setpriv ${[...switchOptions(account), ...capabilities].join(" ")} "$@"`,
+    `exec setpriv ${[...setprivOptions(account), ...capabilities].join(" ")} "$@"`,
   ];
   const asUser = [
     `cd ${quoted(homeOf(task))}; unset OLDPWD`,
@@ -119,11 +119,11 @@ export function asAccount(task: Task, program: Program): Program {
 const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
 
 const bindLines = (task: Task): readonly string[] =>
-  mountsOf(task).map(
+  listMounts(task).map(
     ({ folder, mountPoint, readOnly }) => `mount -n --bind ${readOnly ? "-o ro " : ""}${quoted(folder)} ${quoted(mountPoint)}`,
   );
 
-const mountsOf = (task: Task) => [
+const listMounts = (task: Task) => [
   { folder: workFolderOf(task), mountPoint: homeOf(task), isOwned: undefined, readOnly: false },
   ...task.template.volumes
     .filter(({ name }) => isMounted(task, name))
@@ -133,7 +133,7 @@ const mountsOf = (task: Task) => [
     }),
 ];
 
-const switchOptions = ({ name, uid, gid }: Account): readonly string[] => [
+const setprivOptions = ({ name, uid, gid }: Account): readonly string[] => [
   `--reuid=${uid}`,
   `--regid=${gid}`,
   name === null ? "--clear-groups" : "--init-groups",
@@ -141,7 +141,7 @@ const switchOptions = ({ name, uid, gid }: Account): readonly string[] => [
 ];
 
 /** A number needs no entry. Nine digits stay clear of 2^32 - 1, which tells the kernel to change nothing. */
-async function entryOf(database: "passwd" | "group", key: string): Promise<readonly string[]> {
+async function lookUpEntry(database: "passwd" | "group", key: string): Promise<readonly string[]> {
   // This saves most starts a child process.
   const local = textIn(`/etc/${database}`)
     .split("\n")

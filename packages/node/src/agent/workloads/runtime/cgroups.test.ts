@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { memberAgentUnit } from "../../../cluster/enrolment/start-script.ts";
+import { memberAgentUnit } from "../../../cluster/enrollment/start-script.ts";
 import { workUnitProperties } from "./cgroups.ts";
 
 it("systemd is told to keep the workloads of a member's machine from the clouds' metadata services, and no others", () => {

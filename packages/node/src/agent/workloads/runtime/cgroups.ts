@@ -79,7 +79,7 @@ export function unifiedPlaceOf([cgroup = ""]: readonly string[]): { readonly lev
 
 /** With those of the cgroups below it. */
 export const pidsIn = (cgroup: string): readonly number[] =>
-  treeOf(cgroup).flatMap((path) => (textIn(join(path, "cgroup.procs")).match(/\d+/g) ?? []).map(Number));
+  listCgroupTree(cgroup).flatMap((path) => (textIn(join(path, "cgroup.procs")).match(/\d+/g) ?? []).map(Number));
 
 export function killAll(cgroup: string): void {
   if (!write(cgroup, "cgroup.kill", 1)) for (const pid of pidsIn(cgroup)) sendSignal(pid, "SIGKILL");
@@ -89,7 +89,7 @@ export const sawOom = (cgroup: string): boolean => /^oom_kill [1-9]/m.test(textI
 
 /** The parent goes with its last workload. */
 export function removeCgroup(cgroup: string): void {
-  for (const path of [...treeOf(cgroup), dirname(cgroup)]) succeeds(() => rmdirSync(path));
+  for (const path of [...listCgroupTree(cgroup), dirname(cgroup)]) succeeds(() => rmdirSync(path));
 }
 
 /** Ends the service that holds the agent's workloads, if it has one. */
@@ -148,10 +148,10 @@ function enableControllers(cgroup: string): void {
 }
 
 /** Children first. */
-function treeOf(cgroup: string): readonly string[] {
+function listCgroupTree(cgroup: string): readonly string[] {
   try {
     const children = readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-    return [...children.flatMap(({ name }) => treeOf(join(cgroup, name))), cgroup];
+    return [...children.flatMap(({ name }) => listCgroupTree(join(cgroup, name))), cgroup];
   } catch {
     return [];
   }

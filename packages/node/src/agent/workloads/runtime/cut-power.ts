@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 import { killAll, pidsIn } from "./cgroups.ts";
 import { containerName, pidFile } from "./container/podman.ts";
-import { Launcher, launchOf, leaderOf } from "./launcher.ts";
+import { Launcher, readLaunch, leaderOf } from "./launcher.ts";
 import { isAlive, processOf, sendSignal, type ProcessStat } from "./processes.ts";
 
 const killMs = 30_000;
@@ -26,7 +26,7 @@ export function workIn(dataDir: string): { readonly processes: readonly ProcessS
   const pids = new Set([
     ...all.filter(({ pid, session }) => sessions.has(session) || isMarked(pid)).map(({ pid }) => pid),
     ...tasks.flatMap(({ cgroups }) => cgroups.flatMap(pidsIn)),
-    ...unconfined.flatMap(containerOf),
+    ...unconfined.flatMap(findContainerProcesses),
   ]);
   const children = Map.groupBy(all, ({ parent }) => parent);
   for (const pid of pids) for (const child of children.get(pid) ?? []) pids.add(child.pid);
@@ -65,13 +65,13 @@ function tasksIn(dataDir: string) {
   const path = join(dataDir, "tasks");
   return (existsSync(path) ? readdirSync(path) : []).flatMap((id) => {
     const place = { id, folder: join(path, id) };
-    const launch = launchOf(place);
+    const launch = readLaunch(place);
     return launch.shim === null ? [] : [{ ...place, ...launch }];
   });
 }
 
 /** A container's first process is the child of a conmon, which has left podman's session. */
-function containerOf(task: { readonly id: string; readonly folder: string }): readonly number[] {
+function findContainerProcesses(task: { readonly id: string; readonly folder: string }): readonly number[] {
   const first = processOf(Number(textIn(pidFile(task))));
   return first !== null && wordsOf(first.parent, "cmdline").includes(containerName(task)) ? [first.pid] : [];
 }

@@ -30,10 +30,10 @@ export async function execute(
       throw new Error("this node cannot open a terminal: install util-linux's script, or Aether with node-pty");
     throw new Error(`cannot run ${file}: the program or the folder ${cwd} does not exist`);
   });
-  return { ...executionOf(child), resize };
+  return { ...wrapChildProcess(child), resize };
 }
 
-function executionOf(child: ChildProcessWithoutNullStreams): Omit<Execution, "resize"> {
+function wrapChildProcess(child: ChildProcessWithoutNullStreams): Omit<Execution, "resize"> {
   // Node drops what nobody has read of a child's own streams when the child exits.
   const [stdout, stderr] = [child.stdout.pipe(new PassThrough()), child.stderr.pipe(new PassThrough())];
   let closed = false;

@@ -26,7 +26,7 @@ interface Launch extends Confinement {
   readonly mark: string;
 }
 
-const lookMs = { running: 500, perWatch: 20, ending: 10 };
+const pollMs = { running: 500, perWatch: 20, ending: 10 };
 /** How long the shim may take to write the last output. */
 const flushMs = 1_000;
 const tmpfsMagic = 0x01_02_19_94;
@@ -50,7 +50,7 @@ export class Launcher {
     if ((await this.observe(task)).state === "running") return;
     const { id, folder } = task;
     const guard = await this.guardOf(id);
-    launchOf(task).cgroups.forEach(removeCgroup);
+    readLaunch(task).cgroups.forEach(removeCgroup);
     for (const file of ["pid", "exit", "stopping"]) rmSync(join(folder, file), { force: true });
     // The shim overwrites this, which works on a full disk too.
     writeFileSync(join(folder, "exit.new"), "\n");
@@ -97,9 +97,9 @@ export class Launcher {
   }
 
   async observe(task: Place): Promise<Observation> {
-    const launch = launchOf(task);
+    const launch = readLaunch(task);
     // An agent that was killed may have left a shim that is about to start the program, or to give up.
-    while (isAlive(launch.shim) && leaderOf(task) === null) await sleep(lookMs.ending);
+    while (isAlive(launch.shim) && leaderOf(task) === null) await sleep(pollMs.ending);
     if (leaderOf(task) === null) return { state: "absent" };
     if (runs(task, launch)) return { state: "running", exited: this.#watch(task, launch), unenforced: launch.unenforced };
     const watch = this.#watches.get(task.folder);
@@ -112,10 +112,10 @@ export class Launcher {
     const killAt = performance.now() + graceMs;
     const seen = await this.observe(task);
     if (seen.state !== "running") return;
-    const [{ cgroups }, leader, marker] = [launchOf(task), leaderOf(task), join(task.folder, "stopping")];
+    const [{ cgroups }, leader, marker] = [readLaunch(task), leaderOf(task), join(task.folder, "stopping")];
     await writeFile(marker, "").catch(() => undefined);
     if (signal !== null) signalGroup(leader, signal);
-    for (let pauseMs = lookMs.ending; ; pauseMs = Math.min(100, 2 * pauseMs)) {
+    for (let pauseMs = pollMs.ending; ; pauseMs = Math.min(100, 2 * pauseMs)) {
       if ((await Promise.race([seen.exited, sleep(pauseMs, null)])) !== null) return;
       this.#watches.get(task.folder)?.look();
       // The shim would also wait for zombies.
@@ -130,7 +130,7 @@ export class Launcher {
   /** Kills what still runs, and frees the cgroups and the run folder. Log and exit code stay. */
   async remove(task: Place): Promise<void> {
     await this.stop(task, "SIGKILL", 0);
-    launchOf(task).cgroups.forEach(removeCgroup);
+    readLaunch(task).cgroups.forEach(removeCgroup);
     rmSync(runPath(task), { recursive: true, force: true });
   }
 
@@ -139,11 +139,11 @@ export class Launcher {
 
   /** The task's cgroups, that of version 2 first, and the pid and start time of its program while that runs. */
   locate(task: Place): Whereabouts & { readonly pid: number | undefined; readonly start: number } {
-    const [{ cgroups, shim, mark }, leader] = [launchOf(task), leaderOf(task)];
+    const [{ cgroups, shim, mark }, leader] = [readLaunch(task), leaderOf(task)];
     return { cgroups, mark, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined, start: leader?.start ?? 0 };
   }
 
-  runs = (task: Place): boolean => runs(task, launchOf(task));
+  runs = (task: Place): boolean => runs(task, readLaunch(task));
 
   #watch(task: Place, launch: Launch): Promise<Exit> {
     const known = this.#watches.get(task.folder);
@@ -158,7 +158,7 @@ export class Launcher {
     };
     // The exit of a shim that this process has started causes a look anyway.
     const isOwn = processOf(launch.shim?.pid ?? 0)?.parent === process.pid;
-    const timer = setInterval(look, lookMs.running + (isOwn ? lookMs.perWatch * this.#watches.size : 0)).unref();
+    const timer = setInterval(look, pollMs.running + (isOwn ? pollMs.perWatch * this.#watches.size : 0)).unref();
     const exited = ended.promise.then(() => sweep(task, launch)).finally(() => this.#watches.delete(task.folder));
     this.#watches.set(task.folder, { exited, look });
     return exited;
@@ -166,7 +166,7 @@ export class Launcher {
 }
 
 /** One of an earlier boot names no process and no cgroup. */
-export function launchOf({ folder }: Place): Launch {
+export function readLaunch({ folder }: Place): Launch {
   const [boot, text] = [bootId(), textIn(join(folder, "launch.json"))];
   return text.includes(`"boot":"${boot}"`)
     ? (JSON.parse(text) as Launch)
@@ -182,9 +182,9 @@ const runs = (task: Place, { shim }: Launch): boolean =>
 async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit> {
   while (cgroups.some((cgroup) => pidsIn(cgroup).length > 0)) {
     cgroups.forEach(killAll);
-    await sleep(lookMs.ending);
+    await sleep(pollMs.ending);
   }
-  for (let waitedMs = 0; waitedMs < flushMs && isAlive(shim); waitedMs += lookMs.ending) await sleep(lookMs.ending);
+  for (let waitedMs = 0; waitedMs < flushMs && isAlive(shim); waitedMs += pollMs.ending) await sleep(pollMs.ending);
   if (isAlive(shim)) signalGroup(shim, "SIGKILL");
   const told = Number(/^(\d+)(?: lease)?\n$/.exec(textIn(join(folder, "exit")))?.[1]);
   const code = told <= 255 ? told : null;

@@ -1,6 +1,6 @@
 /** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
-import { driverOf } from "../../storage/drivers/list.ts";
+import { loadDriver } from "../../storage/drivers/list.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
 import type { DiskDriver, Runtime, Task } from "./runtime.ts";
@@ -36,7 +36,7 @@ export class Runtimes {
 
   of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
   /** `storage` is a volume's order, or its entry in a template. */
-  driver = (storage: Storage): Promise<DiskDriver> => driverOf(this.#dataDir, storage);
+  driver = (storage: Storage): Promise<DiskDriver> => loadDriver(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
 
   async #get<T>(makers: Makers<T>, name: string): Promise<T> {

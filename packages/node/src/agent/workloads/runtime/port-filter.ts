@@ -6,7 +6,7 @@ import { canMakeUnified, unifiedPlaceOf } from "./cgroups.ts";
 import { isConfined } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
 import type { Task } from "./runtime.ts";
-import { obstacleOf, runTool } from "./tool.ts";
+import { failureMessage, runTool } from "./tool.ts";
 
 /** PROC_CGROUP_INIT_INO. In another namespace, a cgroup's depth is not what its path says, and a rule would match nothing. */
 const hostNamespace = "cgroup:[4026531835]";
@@ -19,7 +19,7 @@ const withoutTable = (table: string): string => `add table ${table}\ndelete tabl
 /** Why this node cannot filter ports, or null. It changes nothing. */
 export async function lackOfPortFilter(): Promise<string | null> {
   if (!canMakeUnified() || readlinkSync("/proc/self/ns/cgroup") !== hostNamespace) return noCgroup;
-  return obstacleOf(nft("--check", rulesOf("inet aether-trial", { level: 1, path: "." }, 1, [])));
+  return failureMessage(nft("--check", renderRules("inet aether-trial", { level: 1, path: "." }, 1, [])));
 }
 
 /** Before each start, since the rules name the cgroup by its inode. Resolves with why it could not, or null. */
@@ -29,13 +29,13 @@ export async function filterPorts(task: Task, cgroups: readonly string[]): Promi
   const own = task.template.ports.flatMap(({ name, protocol }) =>
     task.ports[name] === undefined ? [] : `${protocol === "udp" ? "udp" : "tcp"} dport ${task.ports[name]}`,
   );
-  const why = await obstacleOf(nft(rulesOf(tableOf(task), place, task.account?.gid ?? 0, own)));
+  const why = await failureMessage(nft(renderRules(tableOf(task), place, task.account?.gid ?? 0, own)));
   // The table of its last start would pass for a filter.
   if (why !== null) await unfilterPorts(task);
   return why;
 }
 
-export const unfilterPorts = (task: Task): Promise<string | null> => obstacleOf(nft(withoutTable(tableOf(task))));
+export const unfilterPorts = (task: Task): Promise<string | null> => failureMessage(nft(withoutTable(tableOf(task))));
 
 /** A firewall that is reloaded may flush all tables. */
 export async function unfilteredAmong(tasks: readonly Task[]): Promise<readonly Task[]> {
@@ -44,7 +44,7 @@ export async function unfilteredAmong(tasks: readonly Task[]): Promise<readonly 
 }
 
 /** The confined tasks that listen at a port which is not theirs. */
-export async function squattersOf(port: number, protocol: string, tasks: readonly Task[]): Promise<readonly Task[]> {
+export async function findSquatters(port: number, protocol: string, tasks: readonly Task[]): Promise<readonly Task[]> {
   const isOwner = ({ template, ports }: Task): boolean =>
     template.ports.some((each) => portKey(ports[each.name] ?? 0, each.protocol) === portKey(port, protocol));
   const suspects = tasks.filter((task) => isConfined(task) && !isOwner(task));
@@ -58,7 +58,12 @@ export async function squattersOf(port: number, protocol: string, tasks: readonl
  * It looks up the socket that a packet would reach. A rule on what the process sends would miss datagrams, and handshakes by SYN cookie.
  * The tenant's own processes may talk at any port. Their mark is set after routing and NAT, where no other rule reads it.
  */
-function rulesOf(table: string, { level, path }: { level: number; path: string }, gid: number, own: readonly string[]): string {
+function renderRules(
+  table: string,
+  { level, path }: { level: number; path: string },
+  gid: number,
+  own: readonly string[],
+): string {
   const isTask = `socket cgroupv2 level ${level} "${path}"`;
   return `${withoutTable(table)}
 table ${table} {

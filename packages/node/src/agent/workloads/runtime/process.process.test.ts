@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
-import { accountFor, accountOf, lackOfUser } from "./account.ts";
+import { accountFor, resolveAccount, lackOfUser } from "./account.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
 import { remount } from "./resolver-mounts.ts";
@@ -117,7 +117,7 @@ describe.skipIf(!canSwitch)(`as another user${canSwitch ? "" : " (skipped: it ne
 
   it("users are found by name or number", async () => {
     task = taskOf();
-    expect([await accountOf("54321:54322"), await accountOf("root")]).toEqual([account, undefined]);
+    expect([await resolveAccount("54321:54322"), await resolveAccount("root")]).toEqual([account, undefined]);
     expect([await lackOfUser("nobody"), await lackOfUser("no-such")]).toEqual([null, "the node has no user no-such"]);
   });
 });

@@ -43,13 +43,14 @@ export class ProcessRuntime implements Runtime {
     // Once the top has its owner, `handOver` leaves the tree alone.
     else if (task.account) await chown(workFolderOf(task), task.account.uid, task.account.gid);
     if (task.isOpen) await chmod(workFolderOf(task), 0o755);
-    for (const { name, path } of volumes) await putInWorkFolder(task, path, (draft) => symlink(volumePathOf(task, name), draft));
+    for (const { name, path } of volumes)
+      await putInWorkFolder(task, path, (temporary) => symlink(volumePathOf(task, name), temporary));
     if (unpack) await runTool("sync", ["-f", workFolderOf(task)]);
     if (artifact === undefined || (unpack && isPackedFolder(artifact.name))) return;
     // A copy, because the workload could change the cache through a link. It is made once, so it must survive a power cut.
-    await putInWorkFolder(task, artifact.name, async (draft) => {
-      await copyFile(task.artifacts[artifact.digest] ?? "", draft, constants.COPYFILE_FICLONE);
-      await syncFile(draft);
+    await putInWorkFolder(task, artifact.name, async (temporary) => {
+      await copyFile(task.artifacts[artifact.digest] ?? "", temporary, constants.COPYFILE_FICLONE);
+      await syncFile(temporary);
     });
     await syncFile(workFolderOf(task));
   }
@@ -58,13 +59,13 @@ export class ProcessRuntime implements Runtime {
     const { account, folder, template } = task;
     for (const { path, source, mode } of inputs.files) {
       // A file with a secret stays in memory. Others are copied, because interpreters look for modules beside a link's target.
-      await putInWorkFolder(task, path, async (draft) => {
-        if (source.startsWith(folder)) return copyFile(source, draft).then(() => chmod(draft, mode));
+      await putInWorkFolder(task, path, async (temporary) => {
+        if (source.startsWith(folder)) return copyFile(source, temporary).then(() => chmod(temporary, mode));
         if (account) await chown(source, account.uid, account.gid);
-        return symlink(source, draft);
+        return symlink(source, temporary);
       });
     }
-    const program = programOf(task, inputs, startCommand(task, commandOf(task)));
+    const program = buildProgram(task, inputs, startCommand(task, buildCommand(task)));
     // What is mounted for the process is not at its path in the agent's mount namespace.
     const isVisible = (account ?? task.isOpen) === undefined || (template.volumes.length === 0 && template.references !== true);
     const lack = isVisible ? await lackOfProgram(program.command[0] ?? "", program.environment["PATH"], program.cwd) : null;
@@ -94,7 +95,7 @@ export class ProcessRuntime implements Runtime {
 
   async exec(task: Task, inputs: Inputs, { command, terminal }: ExecRequest): Promise<Execution> {
     const words = command.length > 0 ? command : [(await lackOfProgram("/bin/bash")) === null ? "/bin/bash" : "/bin/sh"];
-    const program = asAccount(task, programOf(task, inputs, words));
+    const program = asAccount(task, buildProgram(task, inputs, words));
     const { cgroups, mark, pid = 0, start } = this.#launcher.locate(task);
     // What joins a singleton while that runs also ends with it.
     const gate = needsLease(task.template) ? `(${livesFunction}; lives ${pid} ${start}) 2>/dev/null || exit 125` : ":";
@@ -128,12 +129,12 @@ async function unpackArtifact(task: Task, signal: AbortSignal | undefined): Prom
   for (const { path } of [...volumes, ...files]) await removeTree(join(folder, path)).catch(() => undefined);
 }
 
-function commandOf({ template: { command, artifact } }: Task): readonly string[] {
+function buildCommand({ template: { command, artifact } }: Task): readonly string[] {
   if (command.length > 0 || artifact === undefined) return command;
   return [...(/\.jar$/i.test(artifact.name) ? ["java", "-jar"] : []), `./${artifact.name}`];
 }
 
-function programOf(task: Task, { environment }: Inputs, command: readonly string[]): Program {
+function buildProgram(task: Task, { environment }: Inputs, command: readonly string[]): Program {
   const name = isConfined(task) ? tenantUserName(task) : (task.account?.name ?? null);
   const own = { PATH: searchPath, LANG: "C.UTF-8", HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
   return { command, environment: { ...own, ...environment }, cwd: workFolderOf(task) };

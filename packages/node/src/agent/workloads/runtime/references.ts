@@ -12,13 +12,15 @@ import type { Task } from "./runtime.ts";
 
 /** For each command that the spec has, and for none that an operator types. */
 export const fillCommand = (task: Task, command: readonly string[]): readonly string[] =>
-  task.template.references ? command.map((word) => fillInCommand(word, (inner, rest) => valueOf(task, inner, rest))) : command;
+  task.template.references
+    ? command.map((word) => fillInCommand(word, (inner, rest) => resolveReference(task, inner, rest)))
+    : command;
 
 /** Its secrets and escapes stay. */
 export const fillText = (task: Task, text: string): string =>
-  task.template.references ? fillInText(text, (inner, rest) => valueOf(task, inner, rest)) : text;
+  task.template.references ? fillInText(text, (inner, rest) => resolveReference(task, inner, rest)) : text;
 
-function valueOf(task: Task, inner: string, rest: string): string {
+function resolveReference(task: Task, inner: string, rest: string): string {
   const { template } = task;
   const reference = resolves(template, inner) ? parseReference(inner) : null;
   if (reference === null) throw new Error(`\${${inner}} names nothing that the workload has`);

@@ -47,7 +47,7 @@ export const tolerate =
   };
 
 /** For probes: why the attempt failed, or null. */
-export const obstacleOf = (attempt: Promise<unknown>): Promise<string | null> =>
+export const failureMessage = (attempt: Promise<unknown>): Promise<string | null> =>
   attempt.then(
     () => null,
     (error: unknown) => (error as Error).message,

@@ -6,13 +6,13 @@ import type { Task } from "./runtime.ts";
 export const workFolderOf = ({ folder }: Task): string => join(folder, "work");
 
 /** `make` writes a file or link where the process cannot reach it. It is then renamed to `path`, past no link. */
-export async function putInWorkFolder(task: Task, path: string, make: (draft: string) => Promise<void>): Promise<void> {
+export async function putInWorkFolder(task: Task, path: string, make: (temporary: string) => Promise<void>): Promise<void> {
   const parents = path.split("/");
   if (parents.some((part) => part === "" || part === "..")) throw new Error(`${path} is outside the working folder`);
-  const [name = "", draft, { account }] = [parents.pop(), join(task.folder, "draft"), task];
-  await rm(draft, { force: true });
-  await make(draft);
-  if (account) await lchown(draft, account.uid, account.gid);
+  const [name = "", staging, { account }] = [parents.pop(), join(task.folder, "draft"), task];
+  await rm(staging, { force: true });
+  await make(staging);
+  if (account) await lchown(staging, account.uid, account.gid);
   let folder = await openFolder(workFolderOf(task));
   try {
     for (const part of parents) {
@@ -21,7 +21,7 @@ export async function putInWorkFolder(task: Task, path: string, make: (draft: st
       await parent.close();
       if (account) await folder.chown(account.uid, account.gid);
     }
-    await rename(draft, inside(folder, name));
+    await rename(staging, inside(folder, name));
   } catch (error) {
     throw new Error(`cannot write ${path} in the working folder: ${(error as NodeJS.ErrnoException).code}`, { cause: error });
   } finally {

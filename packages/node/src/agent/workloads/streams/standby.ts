@@ -14,7 +14,7 @@ export interface StandbyPorts {
   readonly streams: Pick<AgentStreams, "answer">;
 }
 
-const lookMs = 1_000;
+const pollMs = 1_000;
 /** After a round in which no member answered. A member waits 10 s for an agent. */
 const pauseMsMax = 5_000;
 
@@ -22,14 +22,14 @@ const pauseMsMax = 5_000;
 export async function keepStandby(p: StandbyPorts, signal: AbortSignal): Promise<void> {
   const pause = (ms: number): Promise<void> => sleep(ms, undefined, { signal, ref: false }).catch(() => undefined);
   const isNeeded = (): boolean => !signal.aborted && p.isNeeded();
-  for (await pause(lookMs); !signal.aborted; await pause(lookMs)) {
+  for (await pause(pollMs); !signal.aborted; await pause(pollMs)) {
     if (!isNeeded()) continue;
     const shuffled = p.addresses().map((address) => ({ address, rank: Math.random() }));
     for (const { address } of shuffled.toSorted((a, b) => a.rank - b.rank)) {
       const ws = isNeeded() ? await p.dial(address, standbyPath).catch(() => null) : null;
       if (ws === null) continue;
       serve(p, keepAlive(ws), address);
-      while (ws.readyState === ws.OPEN && isNeeded()) await pause(lookMs);
+      while (ws.readyState === ws.OPEN && isNeeded()) await pause(pollMs);
       ws.terminate();
     }
     if (isNeeded()) await pause(Math.random() * pauseMsMax);

@@ -1,6 +1,6 @@
 /** When a run's checks are made, and what their results add up to (docs/internals/workloads/workloads.md#checks). */
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
-import { checksOf, type Check, type CheckKind } from "@aether/core/internal/workloads/spec/checks";
+import { listChecks, type Check, type CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord, WorkPorts } from "./ports.ts";
 import { reasonOf } from "./record.ts";
@@ -32,7 +32,7 @@ export function watchHealth(
     health: readyAt === null ? "unknown" : "healthy",
     readiness: report.health,
   };
-  const checks = checksOf(task.template);
+  const checks = listChecks(task.template);
   const statuses = new Map(checks.map(([kind]): [CheckKind, CheckStatus] => [kind, { health: before[kind], message: "" }]));
   let told: CheckStatus = { health: report.health, message: "" };
 

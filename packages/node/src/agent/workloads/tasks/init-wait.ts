@@ -3,7 +3,7 @@ import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { watchHealth } from "./health.ts";
 
-const lookMs = 100;
+const pollMs = 100;
 /** Most are skipped or over by then, and each message is an entry of the log. */
 const quietMs = 2_000;
 
@@ -17,11 +17,11 @@ export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdic
   if (!awaitsInit(task.template) || record.readyAt !== null) return watchHealth(ports, task, record, onVerdict, onStatus);
   const { clock } = ports;
   let [isCancelled, isTold] = [false, false];
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const isInInit = (await ports.runtimeOf(task)).isInInit?.(task) === true;
     if (isCancelled) return;
     if (isInInit) {
-      cancel = clock.after(lookMs, () => void look());
+      cancel = clock.after(pollMs, () => void poll());
       if (isTold || clock.now() - record.startAt < quietMs) return;
       isTold = true;
       onStatus?.({ health: "unknown", message: "its init runs" });
@@ -33,7 +33,7 @@ export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdic
       onVerdict(null);
     }
   };
-  let cancel = clock.after(lookMs, () => void look());
+  let cancel = clock.after(pollMs, () => void poll());
   return () => {
     isCancelled = true;
     cancel();

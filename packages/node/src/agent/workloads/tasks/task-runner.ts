@@ -191,20 +191,21 @@ export class TaskRunner {
       const message = reasonOf(error);
       const { exit } = this.#record.report;
       if (error instanceof Uncovered) await this.#save({ stage: "idle", startAt: clock.now() + uncoveredRetryMs }, { message });
-      else if (isLaunched(this.#record) && this.#lacksLease(prepared)) await this.#judge(prepared, unknownExit, leaseLost);
+      else if (isLaunched(this.#record) && this.#lacksLease(prepared)) await this.#handleExit(prepared, unknownExit, leaseLost);
       else if (exit === null) await this.#save({ stage: "idle" }, { phase: "refused", message });
-      else await this.#judge(prepared, exit, { why: "unhealthy", message });
+      else await this.#handleExit(prepared, exit, { why: "unhealthy", message });
     }
   }
 
   async #supervise(task: Task, wanted: Wanted): Promise<void> {
     const run = this.#run;
     if (run === null) return this.#adopt(task, await (await this.#p.runtimeOf(task)).observe(task));
-    if (run.exit !== undefined) return this.#judge(task, run.exit, this.#deadmanCause(task));
+    if (run.exit !== undefined) return this.#handleExit(task, run.exit, this.#deadmanCause(task));
     const cause = this.#record.cause ?? this.#causeToStop(task, wanted);
     // A restart must bring the new values, and must not stop what could not start again.
-    const isSound = this.#record.cause === null && typeof run.verdict !== "string" && run.eviction === undefined;
-    if (cause?.why === "rerun" && isSound && this.#p.secrets !== undefined && !(await this.#secrets.has(task, "newest"))) return;
+    const isHealthy = this.#record.cause === null && typeof run.verdict !== "string" && run.eviction === undefined;
+    if (cause?.why === "rerun" && isHealthy && this.#p.secrets !== undefined && !(await this.#secrets.has(task, "newest")))
+      return;
     if (cause !== null) {
       run.unwatch?.();
       this.#record = { ...this.#record, cause };
@@ -272,7 +273,7 @@ export class TaskRunner {
     if (task.type !== "job" && exit.code === 0)
       this.#record = { ...this.#record, cause: cause ?? this.#causeToStop(task, this.#wanted()) };
     const isInterrupted = task.type !== "job" && (hasBooted || isStale);
-    return this.#judge(
+    return this.#handleExit(
       task,
       exit,
       isInterrupted ? { why: "interrupted", message: "the node has restarted" } : this.#deadmanCause(task),
@@ -304,7 +305,7 @@ export class TaskRunner {
     void exited.then(onExit, () => onExit(unknownExit));
   }
 
-  async #judge(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
+  async #handleExit(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
     const { boot, clock } = this.#p;
     const cause = this.#record.cause ?? (this.#isFenced ? leaseLost : otherCause);
     // A time of an earlier boot means nothing.

@@ -1,4 +1,4 @@
-import { commitOf, treeOf } from "@aether/store/internal/git/object";
+import { encodeCommit, encodeTree } from "@aether/store/internal/git/object";
 import type { RepositoryHome } from "../repository-home.ts";
 import { QuickPack } from "@aether/store/internal/git/testing/quick-pack";
 
@@ -8,9 +8,9 @@ export async function commitOn(home: RepositoryHome, text: string): Promise<stri
   const head = await repository.head();
   const writer = new QuickPack(repository.packFolder);
   const oid = writer.add({ kind: "blob", bytes: Buffer.from(text) });
-  const tree = writer.add(treeOf([{ name: "file", kind: "blob", oid }]));
+  const tree = writer.add(encodeTree([{ name: "file", kind: "blob", oid }]));
   const by = "Aether <aether@home>";
-  const commit = writer.add(commitOf({ tree, parents: head === null ? [] : [head], by, at: 1, message: text }));
+  const commit = writer.add(encodeCommit({ tree, parents: head === null ? [] : [head], by, at: 1, message: text }));
   await writer.finish();
   await repository.moveHead(head, commit);
   return commit;

@@ -8,7 +8,7 @@ import { WebSocketServer, type WebSocket } from "ws";
 import { deriveCa, type ClusterCa } from "../../../base/pki/cluster-ca.ts";
 import { guardServer, identityOf } from "../../../base/pki/guard.ts";
 import { serverTls, type TlsMaterial } from "../../../base/pki/tls.ts";
-import { channels, type Standing } from "../handshake.ts";
+import { channels, type PeerAdmission } from "../handshake.ts";
 import type { TransportLimits } from "../limits.ts";
 import { makePeerTransport, type PeerTransport, type TransportEvent } from "../peer-transport.ts";
 
@@ -34,7 +34,7 @@ export interface LabStart {
   readonly incarnation?: number;
   readonly port?: number;
   readonly limits?: Partial<TransportLimits>;
-  readonly standing?: (id: NodeId, name: string) => Standing;
+  readonly standing?: (id: NodeId, name: string) => PeerAdmission;
   readonly snapshots?: MemorySnapshots;
   /** Hears whole messages and pings only, and sends no pong unasked, as version 0.1.0 does. */
   readonly wholeMessagesOnly?: boolean;

@@ -25,7 +25,7 @@ import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { Market } from "../../../workloads/scheduler/testing/market.ts";
 import { makeLog } from "../../../base/process/log.ts";
 import { Runner } from "../../../cluster/runner/runner.ts";
-import { judgeController } from "../judge-controller.ts";
+import { canaryAnalysisController } from "../canary-analysis-controller.ts";
 import { serviceController } from "../service-controller.ts";
 
 const tickMs = 100;
@@ -56,7 +56,13 @@ export class Site extends Market {
       () => new Date(0),
     );
     const askAgents = async () => (this.isLate ? [] : [{ name: "edge", body: this.#readings() }]);
-    void new Runner([serviceController, judgeController({ askAgents })], { node: "n1", store, timers: clock, clock, log });
+    void new Runner([serviceController, canaryAnalysisController({ askAgents })], {
+      node: "n1",
+      store,
+      timers: clock,
+      clock,
+      log,
+    });
     this.reportAgent("edge", { version: "0.4.0", level: 4 });
     this.must("OpenEntrance", "edge", { settings: defaultSettings });
     this.box("edge").lacks = { process: "it only routes" };

@@ -1,18 +1,18 @@
 /** The power of a server by IPMI 2.0 over LAN. Each run of `ipmitool` opens and closes a session of its own. */
 import { type ExecFileException } from "node:child_process";
-import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import { runToEnd } from "../../../host/run-to-end.ts";
 import { quote } from "../../bmc/quote.ts";
-import { hardwareObeyMs, type PowerReading, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
+import { hardwareObeyMs, type PowerReading, type FenceDevice, type ResolveSecret } from "../fence-device.ts";
 
 const [runMs, outputBytesMax, passwordBytesMax] = [30_000, 65_536, 20];
 
 export async function openIpmi(
-  level: Extract<PowerLevel, { type: "ipmi" }>,
+  level: Extract<PowerFenceLevel, { type: "ipmi" }>,
   resolveSecret: ResolveSecret,
   signal: AbortSignal,
   searchPath = process.env["PATH"],
-): Promise<PowerSwitch> {
+): Promise<FenceDevice> {
   const { host, port, user, cipher } = level;
   const [name, password] = [`IPMI at ${host} port ${port}`, await resolveSecret(level.password)];
   if (Buffer.byteLength(password) > passwordBytesMax || password.includes("\0"))
@@ -25,7 +25,7 @@ export async function openIpmi(
     signal.throwIfAborted();
     const options = { env, signal, timeout: runMs, killSignal: "SIGKILL", maxBuffer: outputBytesMax } as const;
     const { error, stdout, stderr } = await runToEnd("ipmitool", [...login, "chassis", ...words], options);
-    if (error !== null) throw new Error(`${name}: ${causeOf(error, quote(stderr, [password]))}`);
+    if (error !== null) throw new Error(`${name}: ${explainError(error, quote(stderr, [password]))}`);
     return stdout;
   };
   const read = async (): Promise<PowerReading> => {
@@ -53,7 +53,7 @@ export async function openIpmi(
   };
 }
 
-function causeOf({ code, killed }: ExecFileException, words: string): string {
+function explainError({ code, killed }: ExecFileException, words: string): string {
   if (code === "ENOENT") return "ipmitool is not installed on the leader; install it on every member";
   if (killed === true) return `no answer within ${runMs / 1_000} s`;
   if (words.includes("Unable to establish"))

@@ -2,9 +2,9 @@
 import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 import { at, listAt, textAt } from "../../bmc/json.ts";
 import { isRefused, type Session } from "../../bmc/session.ts";
-import type { BootControl, BootDevice } from "../power-switch.ts";
-import { dellImportOf, importVirtualCdBoot } from "./dell-boot.ts";
-import { linkAt, managersOf, patch } from "./service.ts";
+import type { BootControl, BootDevice } from "../fence-device.ts";
+import { prepareDellImport, importVirtualCdBoot } from "./dell-boot.ts";
+import { linkAt, fetchManagers, patch } from "./service.ts";
 import { deviceFor, VirtualMedia } from "./virtual-media.ts";
 
 const targets: Readonly<Record<BootDevice, string>> = { pxe: "Pxe", cdrom: "Cd", usb: "Usb" };
@@ -39,7 +39,7 @@ export class RedfishBoot implements BootControl {
     const system = await session.get(link);
     const settingsLink = linkAt(system, "@Redfish.Settings", "SettingsObject") ?? link;
     const settings = settingsLink === link ? undefined : await session.get(settingsLink).catch(unlessMissing);
-    const dellImport = isVirtual ? dellImportOf(session, system, await managersOf(session, system), device) : undefined;
+    const dellImport = isVirtual ? prepareDellImport(session, system, await fetchManagers(session, system), device) : undefined;
     const allowed = [system, settings].flatMap((one) => listAt(one, "Boot", "BootSourceOverrideTarget@Redfish.AllowableValues"));
     const target = device === "cdrom" && allowed.includes("UsbCd") && bootsAsUsbCd(system) ? "UsbCd" : targets[device];
     if (dellImport === undefined && allowed.length > 0 && !allowed.includes(target))

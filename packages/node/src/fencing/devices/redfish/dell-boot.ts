@@ -4,7 +4,7 @@
  */
 import { at, listAt, objectAt, textAt } from "../../bmc/json.ts";
 import { isRefused, type Session } from "../../bmc/session.ts";
-import type { BootDevice } from "../power-switch.ts";
+import type { BootDevice } from "../fence-device.ts";
 
 export interface DellImport {
   /** Of the action. */
@@ -15,7 +15,7 @@ export interface DellImport {
 const [pollsMax, pollMs, missingPollsMax] = [90, 2_000, 10];
 
 /** Undefined where the standard override will do. Throws if neither will. */
-export function dellImportOf(
+export function prepareDellImport(
   session: Session,
   system: unknown,
   managers: readonly unknown[],

@@ -1,7 +1,7 @@
 /** The power of a server, by the switched outlets that feed it. */
-import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import { realPace, Session } from "../../bmc/session.ts";
-import type { PowerReading, PowerSwitch, ResolveSecret } from "../power-switch.ts";
+import type { PowerReading, FenceDevice, ResolveSecret } from "../fence-device.ts";
 import { PoweredResource, redfish } from "./service.ts";
 
 const powerControl = { action: "Outlet.PowerControl", parameter: "PowerState" };
@@ -9,11 +9,11 @@ const powerControl = { action: "Outlet.PowerControl", parameter: "PowerState" };
 const [pollMs, pollsMax, drainMs] = [1_000, 20, 5_000];
 
 export async function openOutlets(
-  level: Extract<PowerLevel, { type: "outlet" }>,
+  level: Extract<PowerFenceLevel, { type: "outlet" }>,
   resolveSecret: ResolveSecret,
   signal: AbortSignal,
   pace = realPace,
-): Promise<PowerSwitch> {
+): Promise<FenceDevice> {
   const outlets = await all(level.outlets, async (access) => {
     const session = new Session({ ...access, password: await resolveSecret(access.password) }, redfish, signal, pace);
     return new PoweredResource(session, access.url, powerControl);

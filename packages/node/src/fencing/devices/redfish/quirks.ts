@@ -43,21 +43,21 @@ const quirks: readonly Quirk[] = [
   },
 ];
 
-export function meaningOf(body: unknown): Meaning | undefined {
-  const messages = messagesOf(body);
+export function classifyError(body: unknown): Meaning | undefined {
+  const messages = extractMessages(body);
   return quirks.find(({ key, argument }) =>
     messages.some(({ id, args }) => id.endsWith(`.${key}`) && (argument === undefined || args.includes(argument))),
   )?.means;
 }
 
 export function explain(body: unknown): string {
-  if (meaningOf(body) === "password-expired") return "the password must be changed on the device first";
-  const [first] = messagesOf(body);
+  if (classifyError(body) === "password-expired") return "the password must be changed on the device first";
+  const [first] = extractMessages(body);
   return first === undefined ? "" : [first.id, first.text ?? first.args.join(", ")].filter(Boolean).join(": ");
 }
 
 /** The most specific one first. iLO 4 writes `MessageID`. */
-const messagesOf = (body: unknown) =>
+const extractMessages = (body: unknown) =>
   [...listAt(body, "error", "@Message.ExtendedInfo"), at(body, "error")].map((message) => ({
     id: textAt(message, "MessageId") ?? textAt(message, "MessageID") ?? textAt(message, "code") ?? "",
     text: textAt(message, "Message") ?? textAt(message, "message"),

@@ -1,8 +1,8 @@
 /** What all Redfish services share (DMTF DSP0266): links, sessions, actions and power states. */
 import { at, listAt, textAt } from "../../bmc/json.ts";
 import { basicLogin, hasBusyStatus, isRefused, Refused, type Dialect, type Session } from "../../bmc/session.ts";
-import type { PowerReading } from "../power-switch.ts";
-import { explain, meaningOf } from "./quirks.ts";
+import type { PowerReading } from "../fence-device.ts";
+import { explain, classifyError } from "./quirks.ts";
 
 export const rootLink = "/redfish/v1/";
 
@@ -16,7 +16,7 @@ const managersMax = 4;
 /** iDRAC 10 refuses On for up to about a minute after a power-off. */
 const [settlingTriesMax, settlingPauseMs] = [19, 5_000];
 
-export async function managersOf(session: Session, system: unknown): Promise<readonly unknown[]> {
+export async function fetchManagers(session: Session, system: unknown): Promise<readonly unknown[]> {
   const managers: unknown[] = [];
   for (const link of linksIn(system, "Links", "ManagedBy").slice(0, managersMax)) managers.push(await session.get(link));
   return managers;
@@ -36,7 +36,7 @@ export async function patch(session: Session, link: string, body: object): Promi
 export const redfish: Dialect = {
   headers: { "OData-Version": "4.0" },
   explain,
-  isBusy: (reply) => (meaningOf(reply.body) ?? (hasBusyStatus(reply) && "busy")) === "busy",
+  isBusy: (reply) => (classifyError(reply.body) ?? (hasBusyStatus(reply) && "busy")) === "busy",
   async logIn(credentials, send) {
     const root = await send({ method: "GET", link: rootLink }).catch((error: unknown) => {
       if (!isRefused(error, 401)) throw error;
@@ -50,7 +50,7 @@ export const redfish: Dialect = {
       const session = (reply.header("location") ?? linkAt(reply.body))?.replace(/^https?:\/\/[^/]+/, "");
       return { ...(token === undefined ? basicLogin(credentials) : { headers: { "X-Auth-Token": token } }), link: session };
     } catch (error) {
-      const isUsedUp = error instanceof Refused && meaningOf(error.reply.body) === "no-sessions";
+      const isUsedUp = error instanceof Refused && classifyError(error.reply.body) === "no-sessions";
       if (isUsedUp || isRefused(error, 404, 405, 501, 503)) return basicLogin(credentials);
       throw error;
     }
@@ -104,7 +104,7 @@ export class PoweredResource {
       } catch (error) {
         if (!isRefused(error, 400, 409)) throw error;
         if ((await this.read()).power === goal) return;
-        if (goal !== "on" || meaningOf(error.reply.body) !== "settling" || tries === settlingTriesMax) throw error;
+        if (goal !== "on" || classifyError(error.reply.body) !== "settling" || tries === settlingTriesMax) throw error;
         await this.session.sleep(settlingPauseMs);
       }
   }

@@ -1,19 +1,19 @@
 /** The power of a server, by its BMC. */
-import type { PowerLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
 import { at, listAt } from "../../bmc/json.ts";
 import { realPace, Session } from "../../bmc/session.ts";
-import { hardwareObeyMs, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
+import { hardwareObeyMs, type FenceDevice, type ResolveSecret } from "../fence-device.ts";
 import { RedfishBoot } from "./boot.ts";
 import { linkAt, PoweredResource, redfish, rootLink } from "./service.ts";
 
 const reset = { action: "ComputerSystem.Reset", parameter: "ResetType" };
 
 export async function openRedfish(
-  level: Extract<PowerLevel, { type: "redfish" }>,
+  level: Extract<PowerFenceLevel, { type: "redfish" }>,
   resolveSecret: ResolveSecret,
   signal: AbortSignal,
   pace = realPace,
-): Promise<PowerSwitch> {
+): Promise<FenceDevice> {
   const session = new Session({ ...level, password: await resolveSecret(level.password) }, redfish, signal, pace);
   let found: string | undefined;
   const link = async () => (found ??= await systemLink(session, level.url));

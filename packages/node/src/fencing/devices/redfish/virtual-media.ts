@@ -1,16 +1,16 @@
 /** The virtual drives of a system (DMTF's schema VirtualMedia). testing/profiles.ts has the BMCs that each rule is for, with sources. */
 import { at, listAt, textAt } from "../../bmc/json.ts";
 import { isRefused, type Session } from "../../bmc/session.ts";
-import type { BootDevice } from "../power-switch.ts";
+import type { BootDevice } from "../fence-device.ts";
 import { bootsOnlyFirstDrive } from "./dell-boot.ts";
-import { linkAt, linksIn, managersOf, patch } from "./service.ts";
+import { linkAt, linksIn, fetchManagers, patch } from "./service.ts";
 
 interface Drive {
   readonly link: string;
   readonly resource: unknown;
 }
 
-const [drivesMax, looksMax, lookMs] = [16, 20, 1_000];
+const [drivesMax, pollsMax, pollMs] = [16, 20, 1_000];
 /** With these a drive says that it is not for URLs, and another may be. */
 const unfitStatuses = [400, 405];
 
@@ -65,7 +65,7 @@ export class VirtualMedia {
   /** Of the system since Redfish 2020.3, and of its managers before. */
   async #drives() {
     const system = await this.#session.get(await this.#system());
-    const managers = await managersOf(this.#session, system);
+    const managers = await fetchManagers(this.#session, system);
     for (const collection of [system, ...managers].flatMap((owner) => linkAt(owner, "VirtualMedia") ?? [])) {
       const drives: Drive[] = [];
       for (const link of linksIn(await this.#session.get(collection), "Members").slice(0, drivesMax))
@@ -109,12 +109,12 @@ export class VirtualMedia {
   }
 
   async #await({ link }: Drive, inserted: boolean): Promise<void> {
-    for (let looks = 1; (at(await this.#session.get(link), "Inserted") === true) !== inserted; looks++) {
-      if (looks === looksMax) {
+    for (let polls = 1; (at(await this.#session.get(link), "Inserted") === true) !== inserted; polls++) {
+      if (polls === pollsMax) {
         const what = inserted ? "inserted; check that the BMC can fetch its URL" : "ejected";
         throw new Error(`${this.#session.origin} has accepted the order, but the image is not ${what}`);
       }
-      await this.#session.sleep(lookMs);
+      await this.#session.sleep(pollMs);
     }
   }
 }

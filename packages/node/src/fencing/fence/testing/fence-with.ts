@@ -2,13 +2,13 @@
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Answer } from "@aether/store/internal/types";
-import { LevelRun } from "../level-run.ts";
-import type { PowerSwitch } from "../../devices/power-switch.ts";
+import { FenceLevelRun } from "../level-run.ts";
+import type { FenceDevice } from "../../devices/fence-device.ts";
 
 export const proof = ["OrderFencePowerOff", "RecordFenceOff", "RecordFenceOff"];
 
 /** The types of the submitted commands, and the evidence of the last one. */
-export async function fenceWith(power: PowerSwitch): Promise<{ readonly steps: readonly string[]; readonly evidence: unknown }> {
+export async function fenceWith(power: FenceDevice): Promise<{ readonly steps: readonly string[]; readonly evidence: unknown }> {
   const commands: (Command & { readonly evidence?: unknown })[] = [];
   let now = 0;
   const timers: Clock = {
@@ -26,6 +26,6 @@ export async function fenceWith(power: PowerSwitch): Promise<{ readonly steps: r
     return { ok: true, answer } as Answer;
   };
   const ports = { timers, submit, gateway: { barrier: async () => 1 }, openSwitch: async () => power };
-  await new LevelRun(ports, "a1", { step: 1, power: { type: "provider" } }, new AbortController().signal).run();
+  await new FenceLevelRun(ports, "a1", { step: 1, power: { type: "provider" } }, new AbortController().signal).run();
   return { steps: commands.map(({ type }) => type), evidence: commands.at(-1)?.evidence };
 }

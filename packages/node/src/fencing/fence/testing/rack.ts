@@ -5,7 +5,7 @@ import { makeLog } from "../../../base/process/log.ts";
 import { Runner } from "../../../cluster/runner/runner.ts";
 import { fenceController } from "../controller.ts";
 import { powerController } from "../power-controller.ts";
-import type { PowerSwitch } from "../../devices/power-switch.ts";
+import type { FenceDevice } from "../../devices/fence-device.ts";
 
 export const bmc = { type: "redfish", url: "https://bmc.example.org", user: "aether", password: "${secrets:bmc}" } as const;
 
@@ -13,7 +13,7 @@ export class Rack extends Market {
   readonly off = new Set<string>();
   readonly orders: string[] = [];
   /** Laid over every switch. */
-  faults: Partial<PowerSwitch> = {};
+  faults: Partial<FenceDevice> = {};
   openSwitches = 0;
   #fencer = this.#lead();
 
@@ -60,7 +60,7 @@ export class Rack extends Market {
     return new Runner([fenceController(ports), powerController(ports)], { node: "n1", store, timers: clock, clock, log });
   }
 
-  #switchOf(node: string): PowerSwitch {
+  #switchOf(node: string): FenceDevice {
     this.openSwitches += 1;
     return {
       read: () => Promise.resolve(this.off.has(node) ? { power: "off", evidence: "Off" } : { power: "on", evidence: "On" }),

@@ -7,9 +7,9 @@ import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/
 import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock";
-import type { FleetSettings } from "@aether/core/internal/maintenance/provisioning/plan";
+import type { ProvisioningSettings } from "@aether/core/internal/maintenance/provisioning/plan";
 import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
-import { instances, type InstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
+import { cloudInstances, type CloudInstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
 import type { NodeRow } from "@aether/core/internal/cluster/member/state";
@@ -19,8 +19,8 @@ import type { Answer } from "@aether/store/internal/types";
 import { make as redact } from "effect/Redacted";
 import { byName } from "@aether/core/internal/kernel/world";
 import { makeLog, type Log } from "../../../base/process/log.ts";
-import type { Joins } from "../../../cluster/enrolment/joins.ts";
-import { EnrolmentFailed, type Enrol } from "../../../cluster/enrolment/provisioner.ts";
+import type { Joins } from "../../../cluster/enrollment/joins.ts";
+import { EnrollmentFailed, type EnrollOptions } from "../../../cluster/enrollment/provisioner.ts";
 import { ask } from "../../../cluster/provider/ask.ts";
 import { makeCall, placesBeside } from "../calls.ts";
 import type { Cloud, PeriodicTask } from "../executor.ts";
@@ -51,7 +51,7 @@ export class FleetWorld {
   readonly vendor: Vendor;
   readonly joins: Joins;
   readonly lines: string[] = [];
-  readonly settings: FleetSettings;
+  readonly settings: ProvisioningSettings;
   /** Whom a quorum follows. */
   leader = 1;
   term = 1;
@@ -65,7 +65,7 @@ export class FleetWorld {
   readonly #enrolled = new Set<string>();
   readonly #log: Log;
 
-  constructor(vendor: Vendor, joins: Joins, settings: FleetSettings) {
+  constructor(vendor: Vendor, joins: Joins, settings: ProvisioningSettings) {
     this.vendor = vendor;
     this.joins = withJoinVersion(joins, this.world);
     this.settings = settings;
@@ -156,8 +156,8 @@ export class FleetWorld {
   /** What the leader does beside the machines; none unless a test says so. */
   tasks: (client: CloudProvider, id: number) => readonly PeriodicTask[] = () => [];
 
-  rowOf(node: string): InstanceRow | undefined {
-    return this.world.get(instances, node)?.row;
+  rowOf(node: string): CloudInstanceRow | undefined {
+    return this.world.get(cloudInstances, node)?.row;
   }
 
   nodes(): readonly NodeRow[] {
@@ -203,9 +203,9 @@ export class FleetWorld {
     }
   }
 
-  readonly #enrol = async ({ joinFile, signal = never }: Pick<Enrol, "joinFile" | "signal">): Promise<"enrolled"> => {
+  readonly #enrol = async ({ joinFile, signal = never }: Pick<EnrollOptions, "joinFile" | "signal">): Promise<"enrolled"> => {
     const id = this.rowOf(joinFile.node)?.id ?? "";
-    if (!this.vendor.isRunning(id)) throw new EnrolmentFailed("unreachable", "nothing answers");
+    if (!this.vendor.isRunning(id)) throw new EnrollmentFailed("unreachable", "nothing answers");
     this.#enrolled.add(`${joinFile.node}/${joinFile.attempt}`);
     await this.vendor.clock.sleep(100, signal);
     return "enrolled";

@@ -1,5 +1,5 @@
 import { byName } from "@aether/core/internal/kernel/world";
-import { FleetExecutor, plannedNouns, type ExecutorParts } from "../executor.ts";
+import { ProvisioningExecutor, plannedNouns, type ExecutorParts } from "../executor.ts";
 
 type Parts = Omit<ExecutorParts, "isActive" | "wake" | "wakeIn">;
 
@@ -8,7 +8,7 @@ export class SteppedLeader {
   readonly #parts: Parts;
   readonly #termLed: () => number | null;
   readonly #stopping: Promise<void>[] = [];
-  #started: { readonly term: number; readonly executor: FleetExecutor } | null = null;
+  #started: { readonly term: number; readonly executor: ProvisioningExecutor } | null = null;
   #indexes = new Map<string, number>();
   #wakeAt = 0;
 
@@ -43,10 +43,10 @@ export class SteppedLeader {
     return this.idle();
   }
 
-  #start(term: number): FleetExecutor {
+  #start(term: number): ProvisioningExecutor {
     const wakeIn = (ms: number): void => void (this.#wakeAt = Math.min(this.#wakeAt, this.#parts.now() + ms));
     this.#wakeAt = 0;
-    return new FleetExecutor({ ...this.#parts, isActive: () => this.#termLed() === term, wake: () => wakeIn(0), wakeIn });
+    return new ProvisioningExecutor({ ...this.#parts, isActive: () => this.#termLed() === term, wake: () => wakeIn(0), wakeIn });
   }
 
   #end(): void {

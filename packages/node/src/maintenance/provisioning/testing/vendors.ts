@@ -6,7 +6,7 @@ import { machine as gcpMachine, makeGcpWorld, zones as gcpZones } from "@aether/
 import { makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
 import { make as redact } from "effect/Redacted";
 import { expect } from "vitest";
-import { makeJoins, type Joins } from "../../../cluster/enrolment/joins.ts";
+import { makeJoins, type Joins } from "../../../cluster/enrollment/joins.ts";
 import type { SteppedLeader } from "./stepped-leader.ts";
 import { joinsGiven, FleetWorld, type Vendor } from "./fleet-world.ts";
 

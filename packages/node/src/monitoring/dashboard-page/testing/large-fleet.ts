@@ -4,7 +4,7 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { linkOf, sessionPath, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
-import { withJudgement } from "@aether/core/internal/monitoring/health/wording";
+import { withStatus } from "@aether/core/internal/monitoring/health/wording";
 import type { NodeHealth, NodeLine, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
 import { pageFiles } from "../files.ts";
 
@@ -49,7 +49,7 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
       { voters: 1, needed: 1, answering: 1, holds: true },
       { critical: 0, warning: 0, silenced: 0 },
     ];
-    const verdict = withJudgement({ index, cluster: "large", member: "box1", leader: "box1", quorum, reasons: [], alerts });
+    const verdict = withStatus({ index, cluster: "large", member: "box1", leader: "box1", quorum, reasons: [], alerts });
     const rest = { members: [], operations: [], operationsOmitted: 0, verdict, entries: [] };
     response.write(line({ t: "overview", index, now: Date.now(), cluster, status, nodes, ...rest }));
   });

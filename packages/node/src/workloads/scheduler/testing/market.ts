@@ -2,7 +2,7 @@
 import type { Profile } from "@aether/core/internal/kernel/labels";
 import type { AuctionWon } from "@aether/core/internal/workloads/auction/events";
 import { noReservation, type Announcement, type Offer } from "@aether/core/internal/workloads/bid/protocol";
-import { answerOf } from "@aether/core/internal/workloads/bid/score";
+import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import { GenerationBegun } from "@aether/core/internal/cluster/generation/events";
 import { generationId } from "@aether/core/internal/cluster/generation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -229,7 +229,7 @@ export class Market {
     await new Promise<void>((resume) => this.clock.after(tookMs, resume));
     return heard.map((name) => {
       const box = this.box(name);
-      const answer = answerOf(
+      const answer = buildBidAnswer(
         question.body as Announcement,
         { offer: box.offer, reserved: noReservation, limits: {} },
         box.lacks,

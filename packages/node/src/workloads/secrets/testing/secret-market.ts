@@ -4,7 +4,7 @@ import { secretVersion } from "@aether/core/internal/workloads/secret-version/se
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { Market } from "../../scheduler/testing/market.ts";
 import { deriveCaKey } from "../../../base/pki/cluster-ca.ts";
-import { seal, sealingKeyOf } from "../seal.ts";
+import { seal, deriveSealingKey } from "../seal.ts";
 
 export const caKeys = { old: deriveCaKey("old secret", "home"), now: deriveCaKey("new secret", "home") };
 
@@ -16,7 +16,7 @@ export class SecretMarket extends Market {
   }
 
   set(path: string, value: string, { by = operator, caKey = caKeys.now }: { by?: Identity; caKey?: string } = {}) {
-    return this.try({ type: "SetSecret", id: path, sealed: seal(sealingKeyOf(caKey), path, Buffer.from(value)) }, by);
+    return this.try({ type: "SetSecret", id: path, sealed: seal(deriveSealingKey(caKey), path, Buffer.from(value)) }, by);
   }
 
   /** Lets time pass, and does what is due for secrets. */

@@ -4,7 +4,7 @@ import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-n
 import type { Cluster } from "../../../cluster/cluster.ts";
 import type { AgentsPlan } from "../../../plan/agents.ts";
 import { nameAt } from "../../../world/names.ts";
-import { Box, type BoxPorts } from "./box.ts";
+import { SimHost, type HostPorts } from "./sim-host.ts";
 import { Connection } from "./connection.ts";
 import { injectFaults } from "./faults.ts";
 import { Hubs } from "./hubs.ts";
@@ -13,19 +13,19 @@ import { Operator } from "./operator.ts";
 import { AgentRules } from "./rules.ts";
 import { Scene } from "./scene.ts";
 import { SessionRules } from "./session-rules.ts";
-import { textOf } from "./views.ts";
+import { formatView } from "./views.ts";
 
 export class Agents {
   readonly hubs: Hubs;
   readonly #scene: Scene;
-  readonly #boxes: Box[] = [];
+  readonly #hosts: SimHost[] = [];
   readonly #rules: AgentRules;
-  readonly #ports: BoxPorts;
+  readonly #ports: HostPorts;
 
   /** Before the first member starts. */
-  constructor(cluster: Cluster, plan: AgentsPlan, workOf?: BoxPorts["workOf"]) {
+  constructor(cluster: Cluster, plan: AgentsPlan, workOf?: HostPorts["workOf"]) {
     const scene = (this.#scene = new Scene(cluster, plan));
-    const rules = (this.#rules = new AgentRules(scene, this.#boxes));
+    const rules = (this.#rules = new AgentRules(scene, this.#hosts));
     const hubs = (this.hubs = new Hubs(scene));
     cluster.history.onEntry = (events, index) => cluster.observe(() => rules.committed(events, index));
     this.#ports = {
@@ -45,23 +45,23 @@ export class Agents {
   }
 
   get counts(): Readonly<Record<string, number>> {
-    return { ...this.#scene.counts, spared: this.#boxes.filter(({ spared }) => spared).length };
+    return { ...this.#scene.counts, spared: this.#hosts.filter(({ spared }) => spared).length };
   }
 
   start(): void {
-    const addBox = (name: string, secret = ""): Box => {
-      const box = new Box(this.#scene, this.#ports, name, secret);
-      this.#boxes.push(box);
+    const addBox = (name: string, secret = ""): SimHost => {
+      const box = new SimHost(this.#scene, this.#ports, name, secret);
+      this.#hosts.push(box);
       return box;
     };
-    new Operator(this.#scene, this.#boxes, addBox).start();
-    injectFaults(this.#scene, this.#boxes, addBox);
-    if (this.#scene.plan.jitter !== undefined) injectJitter(this.#scene, this.#scene.plan.jitter, this.#boxes);
+    new Operator(this.#scene, this.#hosts, addBox).start();
+    injectFaults(this.#scene, this.#hosts, addBox);
+    if (this.#scene.plan.jitter !== undefined) injectJitter(this.#scene, this.#scene.plan.jitter, this.#hosts);
   }
 
   /** Empty when every living agent is served and recorded, and every other one is lost or has left. */
   unsettled(): readonly string[] {
-    const living = this.#boxes.filter(({ retired }) => !retired);
+    const living = this.#hosts.filter(({ retired }) => !retired);
     const dead = this.#scene.boxRows.filter(({ row }) => !row.left && !living.some(({ key }) => key === row.key));
     return [
       ...dead.flatMap(({ id, row }) => (row.contact === "lost" ? [] : [`${id} is dead and ${row.contact}`])),
@@ -69,7 +69,7 @@ export class Agents {
     ];
   }
 
-  #lacksOf(box: Box): readonly string[] {
+  #lacksOf(box: SimHost): readonly string[] {
     const { rows } = this.#scene;
     const row = rows.get(agents, box.name)?.row;
     if (box.agent === null || row === undefined) return ["an answer to its join"];
@@ -77,12 +77,12 @@ export class Agents {
     const { view, leaseUntil } = box.agent.orders;
     const [{ running }, { states }] = [box.observe(), box.jobs.observe()];
     // A copy of its disk may have overwritten a receipt unnoticed.
-    const wasCopied = this.#boxes.some((other) => other !== box && other.key === box.key);
+    const wasCopied = this.#hosts.some((other) => other !== box && other.key === box.key);
     const readable = Object.entries(states).filter(([thing]) => !wasCopied && !view.refused.includes(thing));
     const has = {
       contact: row.contact === "reachable",
       "a lasting duty": row.duty === "on-duty" || row.duty === "decommissioned" || row.evacuating,
-      "a current view": textOf(view) === this.#rules.views.at(box.name, Infinity),
+      "a current view": formatView(view) === this.#rules.views.at(box.name, Infinity),
       "a lease": box.now() < leaseUntil,
       "its own receipt": row.report?.stamp.boot === box.boot && row.report.state.running === running.length,
       "the receipts of its jobs": readable.every(

@@ -6,7 +6,7 @@ import type { AgentCertificate } from "@aether/node/internal/cluster/agent-sessi
 import { clusterId } from "../../../world/names.ts";
 import type { Stream } from "../../../world/stream.ts";
 import type { Process } from "../../../world/world.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import { isBehind, type Serving } from "./hubs.ts";
 import { retransmissionsMs } from "./jitter.ts";
 import type { Scene } from "./scene.ts";
@@ -14,7 +14,7 @@ import type { SessionRules } from "./session-rules.ts";
 
 export interface ConnectionParts {
   readonly scene: Scene;
-  readonly box: Box;
+  readonly box: SimHost;
   /** Undefined: nobody listens. */
   readonly member: Serving | undefined;
   readonly certificate: string | null;

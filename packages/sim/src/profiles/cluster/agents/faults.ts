@@ -1,11 +1,11 @@
 /** What happens to boxes. Every fault ends with the others at the latest, but a destroyed box stays so. */
 import type { Stream } from "../../../world/stream.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import type { Scene } from "./scene.ts";
 
-type Fault = (scene: Scene, box: Box, draw: Stream) => void;
+type Fault = (scene: Scene, box: SimHost, draw: Stream) => void;
 
-export function injectFaults(scene: Scene, boxes: readonly Box[], addBox: (name: string) => Box): void {
+export function injectFaults(scene: Scene, boxes: readonly SimHost[], addBox: (name: string) => SimHost): void {
   const { plan } = scene;
   const inject = (name: string, perS: number, fault: Fault): void => {
     const draw = scene.cluster.stream(`agents/${name}`);
@@ -48,7 +48,7 @@ export const reboot: Fault = (scene, box, draw) => {
   scene.beforeEnd(lengthMs(draw), () => box.start());
 };
 
-function destroy(box: Box): void {
+function destroy(box: SimHost): void {
   box.powerOff();
   box.retire("is destroyed");
 }
@@ -75,7 +75,7 @@ const spoilDisk: Fault = (scene, box, draw) => {
 };
 
 /** A second machine starts from an image of the disk, and is destroyed later. */
-function copy(scene: Scene, original: Box, second: Box, draw: Stream): void {
+function copy(scene: Scene, original: SimHost, second: SimHost, draw: Stream): void {
   second.tell(`is a copy of ${original.label}`);
   [second.key, second.disk] = [original.key, original.disk];
   second.start();

@@ -17,7 +17,7 @@ import type { Running, SimNode } from "../../../cluster/node.ts";
 import type { StartParts } from "../../../cluster/start.ts";
 import { clusterId } from "../../../world/names.ts";
 import type { Process } from "../../../world/world.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import type { Scene } from "./scene.ts";
 
 export interface Serving {
@@ -122,5 +122,5 @@ export class Hubs {
 }
 
 /** Whether the member knows the box, but not all that the box has stored. */
-export const isBehind = ({ store }: Serving, { name, key, disk }: Box): boolean =>
+export const isBehind = ({ store }: Serving, { name, key, disk }: SimHost): boolean =>
   store.applied < (disk.view?.epoch.index ?? 0) && store.world.get(agents, name)?.row.key === key;

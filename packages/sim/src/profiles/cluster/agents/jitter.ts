@@ -1,7 +1,7 @@
 /** Disturbances after which every machine goes on by itself. */
 import type { JitterPlan } from "../../../plan/agents.ts";
 import type { Stream } from "../../../world/stream.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import type { Scene } from "./scene.ts";
 
 /** Linux's least retransmission timeout. It doubles with each loss. */
@@ -13,11 +13,11 @@ export function retransmissionsMs(loss: number, draw: Stream): number {
   return ms;
 }
 
-export function injectJitter(scene: Scene, plan: JitterPlan, boxes: readonly Box[]): void {
+export function injectJitter(scene: Scene, plan: JitterPlan, boxes: readonly SimHost[]): void {
   const { cluster } = scene;
   const [{ world, nodes }, draw] = [cluster, cluster.stream("agents/jitter")];
   const logUniform = ([low, high]: readonly [number, number]): number => low * (high / low) ** draw.next();
-  const restsUntil = new Map<Box, number>();
+  const restsUntil = new Map<SimHost, number>();
   scene.repeat("stalls", plan.stallsPerS * scene.plan.boxes, () => {
     const [box, ms] = [draw.pick(boxes.filter(({ retired }) => !retired)), logUniform(plan.stallMs)];
     if (box.process?.paused !== false || world.now < (restsUntil.get(box) ?? plan.restMs)) return;

@@ -1,5 +1,5 @@
 /** Hands out tokens, places jobs, drains and removes agents. Only a token is asked for again when no answer comes. */
-import { agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
 import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
@@ -8,17 +8,17 @@ import { secretHash } from "@aether/node/internal/agent/link/keys";
 import { jobs, PlaceJob } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
 import { insist } from "../../../cluster/newcomers.ts";
 import type { Stream } from "../../../world/stream.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import type { Scene } from "./scene.ts";
 
 export class Operator {
   readonly #scene: Scene;
-  readonly #boxes: readonly Box[];
-  readonly #addBox: (name: string, secret: string) => Box;
+  readonly #hosts: readonly SimHost[];
+  readonly #addHost: (name: string, secret: string) => SimHost;
   readonly #draw: Stream;
 
-  constructor(scene: Scene, boxes: readonly Box[], addBox: (name: string, secret: string) => Box) {
-    [this.#scene, this.#boxes, this.#addBox] = [scene, boxes, addBox];
+  constructor(scene: Scene, boxes: readonly SimHost[], addBox: (name: string, secret: string) => SimHost) {
+    [this.#scene, this.#hosts, this.#addHost] = [scene, boxes, addBox];
     this.#draw = scene.cluster.stream("agents/operator");
   }
 
@@ -34,13 +34,13 @@ export class Operator {
     scene.repeat("moving", hasJobs ? 1 : 0, () => this.#moveSingletons());
     scene.repeat("draining", scene.plan.drainsPerS, () => this.#drain());
     scene.repeat("removing", removalsPerS * boxes, () => this.#remove());
-    scene.repeat("progress", 0.5, () => this.#draw.pick(this.#boxes).jobs.advance());
+    scene.repeat("progress", 0.5, () => this.#draw.pick(this.#hosts).jobs.advance());
   }
 
   #invite(names: readonly string[], uses: number): void {
     const secret = `secret ${this.#scene.count("tokens")}`;
     const hash = secretHash(secret);
-    const invited = names.map((name) => this.#addBox(name, secret));
+    const invited = names.map((name) => this.#addHost(name, secret));
     insist(this.#scene.cluster, CreateAgentToken.of(tokenIdOf(hash), { hash, uses }), () =>
       invited.forEach((box) => box.start()),
     );
@@ -50,7 +50,9 @@ export class Operator {
     const fit = this.#scene.rows.by(agents, "contact", "reachable");
     if (fit.length === 0) return;
     const text = `placement ${this.#scene.count("placements")}`;
-    this.#scene.cluster.order(PlaceJob.of(id, { node: this.#draw.pick(fit).id, text, needs: agentLevel + Number(needsMore) }));
+    this.#scene.cluster.order(
+      PlaceJob.of(id, { node: this.#draw.pick(fit).id, text, needs: agentFeatureLevel + Number(needsMore) }),
+    );
   }
 
   #moveSingletons(): void {
@@ -64,7 +66,7 @@ export class Operator {
   /** Some drains are cancelled at once, while their receipts are under way. */
   #drain(): void {
     const { cluster } = this.#scene;
-    const { name } = this.#draw.pick(this.#boxes);
+    const { name } = this.#draw.pick(this.#hosts);
     cluster.order(DrainAgent.of(name, {}));
     const undrain = (): unknown => this.#scene.hasFaults && cluster.order(UndrainAgent.of(name, {}));
     cluster.world.after(this.#draw.around(this.#draw.pick([500, 15_000])), null, "undrain", undrain);
@@ -73,7 +75,7 @@ export class Operator {
   /** Another box then asks for the name. */
   #remove(): void {
     const { cluster } = this.#scene;
-    const { name, agent, process } = this.#draw.pick(this.#boxes.filter(({ spared }) => !spared));
+    const { name, agent, process } = this.#draw.pick(this.#hosts.filter(({ spared }) => !spared));
     const way = this.#draw.next();
     if (way < 0.7) cluster.order(RevokeAgent.of(name, {}));
     else if (way < 0.85) cluster.order(ShutDownAgent.of(name, { force: true, reason: "simulated" }));

@@ -6,12 +6,12 @@ import type { Orders } from "@aether/node/internal/agent/ports";
 import { hold } from "../../../checks/violation.ts";
 import { isSingleton } from "../../../cluster/rules.ts";
 import { isInstalled } from "../../../world/names.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import type { Scene } from "./scene.ts";
-import { ExpectedViews, textOf } from "./views.ts";
+import { ExpectedViews, formatView } from "./views.ts";
 
 interface SentReceipt {
-  readonly box: Box;
+  readonly box: SimHost;
   readonly order: number;
   readonly index: number;
 }
@@ -23,16 +23,16 @@ export class AgentRules {
   /** By key: the entry that revoked it, or with which it left. */
   readonly outSince = new Map<string, number>();
   readonly #scene: Scene;
-  readonly #boxes: readonly Box[];
-  readonly #actedOn = new Map<Box, number>();
+  readonly #hosts: readonly SimHost[];
+  readonly #actedOn = new Map<SimHost, number>();
   readonly #sent = new Map<string, SentReceipt>();
   readonly #recorded = new Map<string, SentReceipt>();
   readonly #usesLeft = new Map<string, number>();
   /** Where each singleton ran last. */
-  readonly #ranOn = new Map<string, Box>();
+  readonly #ranOn = new Map<string, SimHost>();
 
-  constructor(scene: Scene, boxes: readonly Box[]) {
-    [this.#scene, this.#boxes] = [scene, boxes];
+  constructor(scene: Scene, boxes: readonly SimHost[]) {
+    [this.#scene, this.#hosts] = [scene, boxes];
   }
 
   committed(events: readonly DomainEvent[], index: number): void {
@@ -46,18 +46,18 @@ export class AgentRules {
     )
       this.views.scan(this.#scene.rows, index);
     for (const event of events) if (/^(Agent|Job)/.test(event.type) && !isInstalled(event.id)) this.#event(event, index);
-    for (const box of this.#boxes) if (events.some(({ id }) => id === box.name)) this.checkWork(box);
+    for (const box of this.#hosts) if (events.some(({ id }) => id === box.name)) this.checkWork(box);
   }
 
-  sendsReceipts(box: Box, stamp: Stamp): void {
+  sendsReceipts(box: SimHost, stamp: Stamp): void {
     this.#sent.set(keyOf(stamp), { box, order: this.#scene.count("sent.receipts"), index: stamp.epoch.index });
   }
 
-  checkOrders(box: Box, { view }: Orders): void {
+  checkOrders(box: SimHost, { view }: Orders): void {
     const [{ index }, before] = [view.epoch, this.#actedOn.get(box) ?? 0];
     hold(index >= before, "the epoch acted on never falls", () => `${box.label} acts on ${index} after ${before}`);
     this.#actedOn.set(box, index);
-    const [actual, expected] = [textOf(view), this.views.at(box.name, index)];
+    const [actual, expected] = [formatView(view), this.views.at(box.name, index)];
     hold(
       actual === expected,
       "a view equals a full scan at its epoch",
@@ -65,10 +65,10 @@ export class AgentRules {
     );
   }
 
-  checkWork(box: Box): void {
+  checkWork(box: SimHost): void {
     const row = this.#scene.rows.get(agents, box.name)?.row;
     const [{ running }, { mayRunSingletons }] = [box.observe(), box.jobs];
-    const others = this.#boxes.filter((other) => other !== box);
+    const others = this.#hosts.filter((other) => other !== box);
     for (const thing of running.filter(isSingleton)) {
       const second = others.find(({ jobs }) => jobs.running.includes(thing));
       hold(second === undefined, "no singleton runs twice", () => `${thing} on ${box.label} and ${second?.label}`);
@@ -97,7 +97,7 @@ export class AgentRules {
     else if (type === "AgentRevoked" || type === "AgentLeft") this.outSince.set(key, this.outSince.get(key) ?? index);
     else if (type === "AgentSuspected" || type === "AgentLost")
       hold(
-        !this.#boxes.some((box) => box.spared && box.key === key),
+        !this.#hosts.some((box) => box.spared && box.key === key),
         "without faults nobody is suspected",
         () => `${type} ${id}`,
       );

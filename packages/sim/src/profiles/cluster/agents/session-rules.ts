@@ -1,7 +1,7 @@
 /** What a member may say on one connection, judged when it sends a frame. */
 import type { AgentFrame, Frame, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { hold } from "../../../checks/violation.ts";
-import type { Box } from "./box.ts";
+import type { SimHost } from "./sim-host.ts";
 import type { AgentRules } from "./rules.ts";
 import type { Scene } from "./scene.ts";
 
@@ -10,17 +10,17 @@ export class SessionRules {
   withoutBarrier = false;
   readonly #scene: Scene;
   readonly #rules: AgentRules;
-  readonly #box: Box;
+  readonly #simHost: SimHost;
   /** The newest committed index when the box sent its first frame or its latest heartbeat. */
   #askedAt = 0;
   #viewed: number | null = null;
 
-  constructor(scene: Scene, rules: AgentRules, box: Box) {
-    [this.#scene, this.#rules, this.#box] = [scene, rules, box];
+  constructor(scene: Scene, rules: AgentRules, box: SimHost) {
+    [this.#scene, this.#rules, this.#simHost] = [scene, rules, box];
   }
 
   agentSends(frame: AgentFrame): void {
-    if (frame.t === "receipts") this.#rules.sendsReceipts(this.#box, frame.stamp);
+    if (frame.t === "receipts") this.#rules.sendsReceipts(this.#simHost, frame.stamp);
     if (frame.t === "join" || frame.t === "hello" || frame.t === "beat") this.#askedAt = this.#scene.cluster.history.top;
   }
 
@@ -34,7 +34,7 @@ export class SessionRules {
   }
 
   #view({ epoch: { index } }: Frame<"view">): void {
-    const why = (): string => `${this.#box.label} greets after ${this.#askedAt} and gets the view of ${index}`;
+    const why = (): string => `${this.#simHost.label} greets after ${this.#askedAt} and gets the view of ${index}`;
     if (this.#viewed === null && this.withoutBarrier) this.#scene.count("oldEpochs");
     else if (this.#viewed === null) hold(index >= this.#askedAt, "a first view holds what was committed before the hello", why);
     this.#viewed = index;
@@ -42,7 +42,7 @@ export class SessionRules {
   }
 
   #confirmed({ lease }: Frame<"confirmed">): void {
-    const { name, label } = this.#box;
+    const { name, label } = this.#simHost;
     if (lease) this.#isIn(this.#askedAt, "a lease");
     else this.#scene.count("withheldLeases");
     const why = (): string => `${label} has the view of ${this.#viewed}, and sent its heartbeat after ${this.#askedAt}`;
@@ -50,15 +50,15 @@ export class SessionRules {
   }
 
   #refused({ reason, message }: Frame<"refused">): void {
-    const isOut = this.#rules.outSince.has(this.#box.key);
+    const isOut = this.#rules.outSince.has(this.#simHost.key);
     const isWrong = reason === "invalid" || (["revoked", "left", "not_found"].includes(reason) && !isOut);
-    hold(!isWrong, "a sound agent is not sent away", () => `${this.#box.label}: ${message}`);
+    hold(!isWrong, "a sound agent is not sent away", () => `${this.#simHost.label}: ${message}`);
     if (message.includes("already used")) this.#scene.count("usedTokens");
   }
 
   #isIn(index: number, what: string): void {
-    const since = this.#rules.outSince.get(this.#box.key) ?? Infinity;
-    const why = (): string => `${this.#box.label} is out since ${since}, and gets ${what} after ${index}`;
+    const since = this.#rules.outSince.get(this.#simHost.key) ?? Infinity;
+    const why = (): string => `${this.#simHost.label} is out since ${since}, and gets ${what} after ${index}`;
     hold(index < since, "a revoked agent gets nothing more", why);
   }
 }

@@ -1,5 +1,5 @@
 /** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
-import { agentAddressOf, agentLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { agentAddressOf, agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { generations } from "@aether/core/internal/cluster/generation/state";
@@ -10,14 +10,14 @@ import type { View } from "@aether/node/internal/agent/ports";
 import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
 
 const refusal = "needs a newer agent";
-const lineOf = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
+const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
 /** Placements, volumes and what routes to them are judged by what comes of them. */
 const isCompared = ([thing]: readonly [string, unknown]): boolean =>
   !/^(placement|volume|entrance|routing|endpoint)\//.test(thing);
 
-export const textOf = ({ things, refused }: View): string =>
-  lineOf(
+export const formatView = ({ things, refused }: View): string =>
+  toJsonLine(
     Object.fromEntries([...Object.entries(things).filter(isCompared), ...refused.map((thing) => [thing, refusal] as const)]),
   );
 
@@ -45,8 +45,9 @@ export class ExpectedViews {
         ...(isLevel6 && own.report?.state.warnings?.some((each) => each.name === "name-shared") === true && { shared: true }),
         ...(own.report?.state.watchdog && { watchdog: own.report.state.watchdog }),
       };
-      for (const { id, row } of allJobs) if (row.node === name) things[`job/${id}`] = row.needs > agentLevel ? refusal : row.text;
-      const [changes, text] = [this.#changes.get(name) ?? [], lineOf(things)];
+      for (const { id, row } of allJobs)
+        if (row.node === name) things[`job/${id}`] = row.needs > agentFeatureLevel ? refusal : row.text;
+      const [changes, text] = [this.#changes.get(name) ?? [], toJsonLine(things)];
       if (changes.at(-1)?.text !== text) this.#changes.set(name, [...changes, { index, text }]);
     }
   }

@@ -123,7 +123,7 @@ export class Backups {
     });
     this.#writers.set(process, writer);
     const reader = new BackupReader(writer.repository, cluster.rules, noPace, clock);
-    this.#checkKept(node, await listOf(reader));
+    this.#checkKept(node, await readAllBackups(reader));
     return writer;
   }
 
@@ -145,7 +145,7 @@ export class Backups {
     for (const node of nodes) {
       if (this.#newest(node.disk.backups) === undefined) continue;
       const reader = await this.#reader(node);
-      const listed = await listOf(reader);
+      const listed = await readAllBackups(reader);
       this.#checkKept(node, listed);
       await this.#checkContents(node, reader, listed);
     }
@@ -227,7 +227,7 @@ export class Backups {
   }
 }
 
-async function listOf(reader: BackupReader): Promise<ListedBackup[]> {
+async function readAllBackups(reader: BackupReader): Promise<ListedBackup[]> {
   const listed: ListedBackup[] = [];
   for await (const each of reader.list(listedMax)) listed.push(each);
   return listed;

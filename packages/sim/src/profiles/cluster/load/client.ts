@@ -130,7 +130,7 @@ export class Client {
     const { plan } = this.#cluster;
     const id = plan.defect === "forgetfulClients" ? `${current.request}.${this.counts.tries}` : current.request;
     const submission = {
-      command: commandOf(current),
+      command: buildCommand(current),
       actor: { name: this.name, role: "operator" } as const,
       request: { client: this.name, id },
     };
@@ -139,14 +139,14 @@ export class Client {
       current.open -= 1;
       if (!answer.ok && answer.rejection.reason === "ambiguous") return settle(null);
       this.#follow(answer);
-      settle(this.#judge(current, answer));
+      settle(this.#interpretAnswer(current, answer));
     };
     // Every other client goes to the leader itself; the others have their member hand on what they ask.
     this.#cluster.call(this.#target, submission, told, Number(this.name.slice(1)) % 2 === 0);
   }
 
   /** Null: that try had no effect, and another may be made. */
-  #judge(current: Current, answer: Answer): KeyResult | null {
+  #interpretAnswer(current: Current, answer: Answer): KeyResult | null {
     if (answer.ok) {
       if (answer.replayed) this.counts.replayed += 1;
       const where = this.#cluster.history.effects.get(`${this.name}/${current.request}`);
@@ -213,7 +213,7 @@ export class Client {
 /** An operation as its client keeps it: `request` is "client/id". */
 export type RequestedOperation = Operation & { readonly request: string };
 
-function commandOf({ key, call }: Current): Command {
+function buildCommand({ key, call }: Current): Command {
   if (call.op === "remove") return { type: "RemoveSetting", id: key };
   const value = call.op === "read" ? 0 : call.value;
   const plain = { type: "SetSetting", id: key, value };

@@ -128,7 +128,7 @@ export class Restorer {
     const calledAt = world.now;
     const source = { commit: null, index, at: 0 };
     const result = await this.#runner.run(plan, source, (command, request) => this.#submit(command, request));
-    this.#judge(id, calledAt, result);
+    this.#checkAnswer(id, calledAt, result);
   }
 
   #choose(): Chosen {
@@ -140,7 +140,7 @@ export class Restorer {
     return chosenBy(registry, this.#draw.chance(0.5) ? ["setting"] : [`setting/k${this.#draw.below(keys)}`]);
   }
 
-  #judge(id: string, calledAt: number, result: Restored | Rejection): void {
+  #checkAnswer(id: string, calledAt: number, result: Restored | Rejection): void {
     const { world, history } = this.#cluster;
     world.mix(this.name, JSON.stringify(result));
     if ("rejected" in result) {

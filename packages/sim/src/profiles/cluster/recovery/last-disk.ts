@@ -84,14 +84,14 @@ export class LastDisk {
 
   #attempt(): void {
     const work = this.#work(this.#image.clone());
-    const judge = async (): Promise<void> => {
+    const recoverAndCheck = async (): Promise<void> => {
       const outcome = await work.recover();
       if ("unusable" in outcome) checkUnusable(this.#cluster, this.#left, outcome);
-      else await this.#judge(work, outcome);
+      else await this.#checkRecovered(work, outcome);
       work.process.die();
       this.done = true;
     };
-    judge().catch(this.#failed);
+    recoverAndCheck().catch(this.#failed);
   }
 
   readonly #failed = (error: unknown): void => this.#cluster.failed(error);
@@ -120,7 +120,7 @@ export class LastDisk {
   }
 
   /** The recovered disk is opened as a daemon opens it. */
-  async #judge({ clock, state, ports, openSnapshots }: Work, made: Recovered): Promise<void> {
+  async #checkRecovered({ clock, state, ports, openSnapshots }: Work, made: Recovered): Promise<void> {
     const { verdict, storage } = await startLog(ports(), { clusterId: recoveredId, nodeId: made.member.id }, { clock });
     if (storage === undefined) throw new Error(`a recovered log is ${JSON.stringify(verdict)}`);
     const options = {

@@ -56,7 +56,7 @@ export function checkRecovered(cluster: Cluster, left: LeftDisk, made: Recovered
       `entry ${entry.index} of term ${entry.term} is said to be committed, and that is the one of term ${at?.term}`;
     if (entry.index <= committed) hold(at?.term === entry.term, "what a recovery calls committed was", why);
   }
-  const closed = entriesOf(disk.log);
+  const closed = readEntries(disk.log);
   checkLog(known, closed, made);
   checkWorld(known, closed, rules, made, disk);
   checkIndexes(new ScanComparison(rules.nouns), left.name, disk.store);
@@ -67,7 +67,7 @@ export function checkRecovered(cluster: Cluster, left: LeftDisk, made: Recovered
   history.counts.recoveredTails += upTo - committed;
 }
 
-function entriesOf(log: LogView): readonly Entry[] {
+function readEntries(log: LogView): readonly Entry[] {
   const entries: Entry[] = [];
   for (let i = log.first(); i <= log.last().index; i++) {
     const [entry] = log.read(i, i + 1, 1) as readonly Entry[];
@@ -108,7 +108,7 @@ function checkWorld(
 ): void {
   const expected = replayed([...known, ...closed.filter(({ index }) => index > made.upTo)], rules);
   for (const { name } of rules.nouns) {
-    const [ours, theirs] = [rowsOf(expected, name), rowsOf(store.world, name)];
+    const [ours, theirs] = [serialiseRows(expected, name), serialiseRows(store.world, name)];
     const at = ours.findIndex((row, i) => row !== theirs[i]);
     const differ = (): string => `${ours.length} of ${name}, the recovered have ${theirs.length}: ${ours[at]} / ${theirs[at]}`;
     hold(ours.length === theirs.length && at < 0, "a recovered world is what its entries make", differ);
@@ -152,5 +152,5 @@ function replayed(entries: readonly Entry[], rules: Registry): PlainWorld {
   return world;
 }
 
-const rowsOf = (world: World, noun: string): readonly string[] =>
+const serialiseRows = (world: World, noun: string): readonly string[] =>
   [...world.all(byName(noun))].map((stored) => canonicalJson(stored)).toSorted();

@@ -55,5 +55,5 @@ function verdictOn(from: Endpoint, { id: self, build }: Endpoint, level: number)
   if (hello === null) return "badHello";
   const incarnations = new build.Incarnations({ silentMs: () => null, forgetMs: 0, onOutlived: () => undefined });
   const judge = { cluster: clusterId, self, standing: () => "welcome" as const, incarnations, level: () => level };
-  return build.judgeHello(judge, hello, from.node, null);
+  return build.validateHello(judge, hello, from.node, null);
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { oldBuild, presentBuild } from "../../../builds/build.ts";
 import { simulate } from "../../../simulation.ts";
 import { commandFor } from "../../../shrink.ts";
-import { sumOf } from "../../../counts.ts";
+import { sumCounts } from "../../../counts.ts";
 
 /** More are run by `npm run soak -- --mixed`. */
 const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
@@ -23,7 +23,7 @@ describe("mixed versions", { timeout: 600_000 }, () => {
       expect({ again: commandFor({ seed, mixed: true }), violation }).toEqual({ again: expect.any(String), violation: null });
       all.push(counts);
     }
-    const total = sumOf(all);
+    const total = sumCounts(all);
     const ofUpgrades = ["takenBack", "mixedGreetings", "refusedCommands", "refusedFinalizes", "newEvents", "refusedGreetings"];
     const wanted = [...ofUpgrades.map((name) => `upgrade.${name}`), "faults.crashes", "faults.partitions", "history.restores"];
     expect(wanted.filter((name) => (total[name] ?? 0) === 0)).toEqual([]);

@@ -4,7 +4,7 @@
  */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { sizeMax } from "@aether/core/internal/kernel/grammar";
-import { settledLevel } from "@aether/node/internal/cluster/member/levels";
+import { settledFeatureLevel } from "@aether/node/internal/cluster/member/feature-levels";
 import { type Build, oldBuild, presentBuild } from "../../../builds/build.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
 import { addressOf, clusterName } from "../../../world/names.ts";
@@ -15,7 +15,7 @@ import { spares } from "../../../cluster/soundness.ts";
 import type { UpgradePlan } from "../../../plan/plan.ts";
 import type { Stream } from "../../../world/stream.ts";
 import { Greetings } from "./greetings.ts";
-import { LevelRules } from "./level-rules.ts";
+import { FeatureLevelRules } from "./feature-level-rules.ts";
 
 const askMs = 150;
 const barrierMs = 2_000;
@@ -24,7 +24,7 @@ export class RollingUpgrade {
   /** No node is restarted and nothing is asked meanwhile. */
   resting = false;
   readonly greetings: Greetings;
-  readonly #rules: LevelRules;
+  readonly #rules: FeatureLevelRules;
   readonly #own = { upgraded: 0, takenBack: 0, refusedCommands: 0, refusedFinalizes: 0 };
   readonly #cluster: Cluster;
   readonly #plan: UpgradePlan;
@@ -35,7 +35,7 @@ export class RollingUpgrade {
     this.#plan = plan;
     this.#draw = cluster.stream("upgrade");
     this.greetings = new Greetings(cluster);
-    this.#rules = new LevelRules(cluster);
+    this.#rules = new FeatureLevelRules(cluster);
     cluster.newcomersBuild = oldBuild();
     cluster.network.admits = (from, to, connection) => this.greetings.admits(from, to, connection);
     cluster.history.onEvent = (event) => this.#rules.check(event);
@@ -130,7 +130,7 @@ export class RollingUpgrade {
     if ((await store.barrier(barrierMs).catch(() => null)) === null) return;
     const others = this.#cluster.nodes.filter((other) => other !== node).map((other) => addressOf(other.name));
     const statuses = await gather(this.#cluster, node, process, others);
-    const level = settledLevel(store, [{ member, level: build.featureLevel }, ...statuses], 0);
+    const level = settledFeatureLevel(store, [{ member, level: build.featureLevel }, ...statuses], 0);
     const command = { type: "RaiseFeatureLevel", id: clusterName, level };
     if (level === null) this.#own.refusedFinalizes += 1;
     else gateway.submit({ command, actor: { name, role: "member" }, request: null }, () => undefined);

@@ -50,7 +50,7 @@ export class HttpExchanges {
     const [, method, minor] = /^([A-Z-]+) \S+ HTTP\/1\.([01])\r\n/.exec(head) ?? [];
     if (method === undefined || method === "CONNECT") return null;
     this.#sentAt.push(performance.now());
-    return this.#methods.push(method) > pipelineMax || minor === "0" ? null : bodyOf(head, 0);
+    return this.#methods.push(method) > pipelineMax || minor === "0" ? null : parseBodyFraming(head, 0);
   }
 
   #answer(head: string): Body {
@@ -62,13 +62,13 @@ export class HttpExchanges {
     if (sentAt !== undefined) this.#onAnswer(status, performance.now() - sentAt);
     if (status === 101 || minor === "0") return null;
     const isEmpty = this.#isInterim || status === 204 || status === 304 || this.#methods[0] === "HEAD";
-    return isEmpty && !closes.test(head) ? 0 : bodyOf(head, null);
+    return isEmpty && !closes.test(head) ? 0 : parseBodyFraming(head, null);
   }
 }
 
 const closes = /^connection:.*\bclose\b/im;
 
-function bodyOf(head: string, otherwise: Body): Body {
+function parseBodyFraming(head: string, otherwise: Body): Body {
   if (closes.test(head)) return null;
   const encoding = /^transfer-encoding:(.*)/im.exec(head)?.[1];
   if (encoding !== undefined) return /\bchunked\s*$/i.test(encoding) ? "chunked" : null;

@@ -13,7 +13,7 @@ import { Targets } from "./targets.ts";
 
 /** For each port, so that one workload cannot use up the descriptors of all. */
 const connectionsMax = 16_384;
-const lookMs = 1_000;
+const pollMs = 1_000;
 
 /**
  * The process, in its folder. It reads its table for each connection to the control socket, and answers with its faults.
@@ -35,7 +35,7 @@ export async function serveRelay(): Promise<void> {
     void applyAgain().then((faults) => socket.end(JSON.stringify(faults)));
   }).listen(controlSocket);
   while (existsSync(dataDir)) {
-    await new Promise((resume) => setTimeout(resume, lookMs));
+    await new Promise((resume) => setTimeout(resume, pollMs));
     if ((await applied).length > 0) await applyAgain();
   }
 }
@@ -65,7 +65,7 @@ export class Relay {
     }
     const faults: string[] = [];
     for (const [key, forward] of wanted) {
-      const news = { forward, sources: rangesOf(forward.subnets) };
+      const news = { forward, sources: toBlockList(forward.subnets) };
       const listener = Object.assign(this.#listeners.get(key) ?? { ...news, targets: new Targets() }, news);
       listener.targets.set(forward.sides);
       try {
@@ -102,7 +102,7 @@ async function listen(listener: Listener, counters: Counters): Promise<() => voi
   return () => server.close();
 }
 
-function rangesOf(subnets: readonly string[]): BlockList {
+function toBlockList(subnets: readonly string[]): BlockList {
   const ranges = new BlockList();
   for (const [address = "", bits] of subnets.map((subnet) => subnet.split("/"))) ranges.addSubnet(address, Number(bits));
   return ranges;

@@ -144,7 +144,7 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
     "upgrade",
     request.headers.upgrade ?? "",
   ];
-  const headOf = (pool: Pool, incoming: IncomingMessage, passed: readonly string[]): Buffer => {
+  const buildHead = (pool: Pool, incoming: IncomingMessage, passed: readonly string[]): Buffer => {
     settle(true);
     pool.count((incoming.statusCode ?? 502) >= 500, performance.now() - began);
     const lines = [...passed, ...(cookie === undefined ? [] : ["set-cookie", cookie])].map(
@@ -171,13 +171,13 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
         setHost: false,
       });
       outgoing.on("upgrade", (incoming, _socket, rest) => {
-        client.write(Buffer.concat([headOf(pool, incoming, incoming.rawHeaders), rest]));
+        client.write(Buffer.concat([buildHead(pool, incoming, incoming.rawHeaders), rest]));
         server.write(head);
         splice(client, server, limits);
       });
       outgoing.on("response", (incoming) => {
         client.write(
-          headOf(pool, incoming, [...endToEnd(incoming, (name) => name === "transfer-encoding"), "connection", "close"]),
+          buildHead(pool, incoming, [...endToEnd(incoming, (name) => name === "transfer-encoding"), "connection", "close"]),
         );
         incoming
           .on("error", () => client.destroy())

@@ -7,7 +7,7 @@ import {
   anyHost,
   fallbacksOf,
   isHttp,
-  planOf,
+  planTrafficSplit,
   sideOfBucket,
   visitorCookie,
   wholeWeight,
@@ -89,7 +89,7 @@ export class Router {
         pool.list(instances, routing.concurrency, this.#limits.queueMs);
         this.#listed.add(pool);
       }
-      const plan = planOf(routing);
+      const plan = planTrafficSplit(routing);
       const service = {
         ...plan,
         pools,
@@ -132,7 +132,7 @@ export class Router {
     if (origin !== undefined) return { status: redirectStatus, text: "", location: origin + path + query };
     if (service.isHttp2) return { status: 502, text: `${noHttp2}\n` };
     const url = stripped === "" ? undefined : (path.slice(stripped.length) || "/") + query;
-    const destination = sideOf(request, service);
+    const destination = chooseSide(request, service);
     return destination === undefined ? noInstance : { ...destination, url, forwarding };
   }
 
@@ -168,10 +168,10 @@ export class Router {
     );
 }
 
-function sideOf(request: IncomingMessage, service: Service): Destination | undefined {
-  const ruled = destinationOf(service, service.rules.find((rule) => matches(request, rule))?.side);
+function chooseSide(request: IncomingMessage, service: Service): Destination | undefined {
+  const ruled = findDestination(service, service.rules.find((rule) => matches(request, rule))?.side);
   if (ruled !== undefined) return ruled;
-  const known = service.salt === null ? "" : (cookiesOf(request, visitorCookie).at(-1) ?? "");
+  const known = service.salt === null ? "" : (readCookies(request, visitorCookie).at(-1) ?? "");
   const fresh = service.salt !== null && known === "" ? randomUUID() : undefined;
   const drawn = draw(service, fresh ?? known);
   return drawn && { ...drawn, cookie: fresh && `${visitorCookie}=${fresh}; ${cookieAttributes}` };
@@ -179,19 +179,19 @@ function sideOf(request: IncomingMessage, service: Service): Destination | undef
 
 function draw(service: Service, visitor: string): Destination | undefined {
   const bucket = service.salt === null ? Math.floor(Math.random() * wholeWeight) : bucketOf(visitor, service.salt);
-  return destinationOf(service, sideOfBucket(service, bucket));
+  return findDestination(service, sideOfBucket(service, bucket));
 }
 
-function destinationOf(service: Service, side = ""): Destination | undefined {
+function findDestination(service: Service, side = ""): Destination | undefined {
   const pool = service.pools.get(side);
   return pool && { pool, limits: service.limits, fallback: service.pools.get(fallbacksOf(service, side)[0] ?? "") };
 }
 
 function matches(request: IncomingMessage, { by, name, value }: Rule): boolean {
-  return ((by === "header" ? request.headersDistinct[name.toLowerCase()] : cookiesOf(request, name)) ?? []).includes(value);
+  return ((by === "header" ? request.headersDistinct[name.toLowerCase()] : readCookies(request, name)) ?? []).includes(value);
 }
 
-const cookiesOf = ({ headers }: IncomingMessage, name: string): readonly string[] =>
+const readCookies = ({ headers }: IncomingMessage, name: string): readonly string[] =>
   (headers.cookie ?? "")
     .split(";")
     .flatMap((pair) => (pair.trimStart().startsWith(`${name}=`) ? [pair.trim().slice(name.length + 1)] : []));

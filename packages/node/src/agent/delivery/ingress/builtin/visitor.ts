@@ -25,7 +25,7 @@ const patterns = {
   prefix: new RegExp(forwardedPatterns.prefix),
 };
 const familyOf = (address: string) => (address.includes(":") ? "ipv6" : "ipv4");
-const valuesOf = (header: string | readonly string[] | undefined): readonly string[] =>
+const splitHeader = (header: string | readonly string[] | undefined): readonly string[] =>
   header === undefined ? [] : (String(header).match(/[^\t ,]+/g) ?? []);
 const authorityOf = ({ headers: { host = "" } }: IncomingMessage): string | undefined =>
   patterns.host.test(host) ? host : undefined;
@@ -49,14 +49,14 @@ export class Visitors {
     const { socket, headers } = request;
     const peer = peerAddress(socket);
     const isTrusted = this.#trusts(peer);
-    const told = (name: string): readonly string[] => (isTrusted ? valuesOf(headers[name]) : []);
+    const told = (name: string): readonly string[] => (isTrusted ? splitHeader(headers[name]) : []);
     const believed = (name: keyof typeof patterns): string | undefined =>
       told(`x-forwarded-${name}`)
         .slice(-1)
         .find((value) => patterns[name].test(value));
     const claimed = told("x-forwarded-proto")[0]?.toLowerCase();
     const proto = claimed === "http" || claimed === "https" ? claimed : "encrypted" in socket ? "https" : "http";
-    const chain = isTrusted || this.#trustedProxies === undefined ? valuesOf(headers["x-forwarded-for"]) : [];
+    const chain = isTrusted || this.#trustedProxies === undefined ? splitHeader(headers["x-forwarded-for"]) : [];
     const client = this.#clientOf(peer, chain);
     const host = believed("host") ?? authorityOf(request);
     const written = {

@@ -47,9 +47,9 @@ const roles = {
 
 /** It changes with the settings, and with this code: a worker outlives the agent that started it. */
 export const rulesDigest = (settings: EntranceSettings): string =>
-  digestOf(configurationOf(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map()) + grpcScript);
+  digestOf(renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map()) + grpcScript);
 
-export function configurationOf(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
+export function renderConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
   const bind = (port: number): string =>
     `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}`;
   const byPool = Map.groupBy(servers, ([, { pool }]) => pool);

@@ -15,7 +15,7 @@ import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
 import {
   bucketsPerPool,
-  configurationOf,
+  renderConfiguration,
   divertedBucket,
   latencyMap,
   reloadingVariable,
@@ -23,7 +23,7 @@ import {
   type Frame,
 } from "./configuration.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
-import { isRequestLane, lanesOf, layoutOf, mapNames, type Layout } from "./layout.ts";
+import { isRequestLane, lanesOf, buildLayout, mapNames, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, type Answers, type Stat } from "./runtime-api.ts";
 
@@ -119,7 +119,7 @@ export class Haproxy implements ProxyProgram {
       }
     }
     for (const name of servers.keys()) if (!layout.servers.has(name) && !left.has(name)) servers.delete(name);
-    await this.#releasePools(sides);
+    await this.#freePools(sides);
     this.#pools.save();
     return [...found.values()];
   }
@@ -160,7 +160,7 @@ export class Haproxy implements ProxyProgram {
       if (fault === null) tcpPorts.push(route.port);
       else faults.push(fault);
     }
-    const layout = layoutOf(table, this.#pools.bySide, tcpPorts);
+    const layout = buildLayout(table, this.#pools.bySide, tcpPorts);
     for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
     let { http2 } = this.#pools.frame;
     if (Object.values(table.routings).some(usesHttp2)) {
@@ -176,7 +176,7 @@ export class Haproxy implements ProxyProgram {
     for (const map of mapNames) this.#folder.write(`${map}.map`, [...maps[map]].map((row) => `${row.join(" ")}\n`).join(""));
     this.#folder.write("latency.map", latencyMap);
     this.#folder.write(grpcScriptFile, grpcScript);
-    this.#folder.write("haproxy.cfg", configurationOf(settings, frame, servers));
+    this.#folder.write("haproxy.cfg", renderConfiguration(settings, frame, servers));
   }
 
   /** `reload` answers nothing in 2.6. It is over when another worker answers, and the old ones take nothing new. */
@@ -222,7 +222,7 @@ export class Haproxy implements ProxyProgram {
     return isDeleted;
   }
 
-  async #releasePools(sides: ReadonlySet<string>): Promise<void> {
+  async #freePools(sides: ReadonlySet<string>): Promise<void> {
     const { bySide, servers, spent } = this.#pools;
     const occupied = new Set([...servers.values()].map(({ pool }) => pool));
     const unused = [...bySide].filter(([key, pool]) => !sides.has(key) && !occupied.has(pool));

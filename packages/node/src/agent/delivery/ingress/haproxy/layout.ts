@@ -3,7 +3,7 @@
  * path or header can become configuration or a command.
  */
 import { addressText } from "@aether/core/internal/kernel/address";
-import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/internal/delivery/routing/plan";
+import { anyHost, fallbacksOf, isHttp, planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
 import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/delivery/routing/spec";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../visitors.ts";
@@ -42,7 +42,7 @@ export interface Layout {
 export const sideKey = (routing: string, side: string): string => `${routing} ${side}`;
 
 /** `pools`: by {@link sideKey}. */
-export function layoutOf(
+export function buildLayout(
   { routings, challenges }: ProxyTable,
   pools: ReadonlyMap<string, number>,
   tcpPorts: readonly number[],
@@ -66,14 +66,14 @@ export function layoutOf(
         const prefix = role === "backup" ? backupPrefix : "s";
         servers.set(prefix + digestOf(JSON.stringify(server)), { ...server, concurrency: routing.concurrency });
       };
-      const fallbacks = fallbacksOf(planOf(routing), name);
+      const fallbacks = fallbacksOf(planTrafficSplit(routing), name);
       const backups = routing.sides.flatMap((other) =>
         fallbacks.includes(other.name) && other.http2 === http2 ? other.instances : [],
       );
       for (const instance of instances) add(instance, backups.length > 0 ? "watched" : undefined);
       for (const instance of backups.slice(0, backupsMax)) add(instance, "backup");
     }
-    const row = rowOf(routing, poolOf, maps.rules);
+    const row = formatMapRow(routing, poolOf, maps.rules);
     for (const route of routing.routes) {
       if (isHttp(route))
         maps.routes.set(
@@ -97,18 +97,18 @@ function withOptions({ path, redirectHttps, redirectHost, stripPrefix }: HttpRou
 }
 
 /** "POOL", or "RULES:SALT:POOL:BELOW:POOL:BELOW…" with "-" for no rules or salt. One row changes a split at once. Pool 0 answers 503. */
-function rowOf(routing: Routing, poolOf: (side: string) => number, rows: Map<string, string>): string {
-  const { shares, rules } = planOf(routing);
+function formatMapRow(routing: Routing, poolOf: (side: string) => number, rows: Map<string, string>): string {
+  const { shares, rules } = planTrafficSplit(routing);
   const pools = shares.length === 0 ? ["0:10000"] : shares.map(({ side, below }) => `${poolOf(side)}:${below}`);
   if (rules.length === 0 && shares.length <= 1) return String(shares[0] === undefined ? 0 : poolOf(shares[0].side));
-  const patterns = rules.map((rule) => [patternOf(rule), String(poolOf(rule.side))] as const);
+  const patterns = rules.map((rule) => [buildPattern(rule), String(poolOf(rule.side))] as const);
   const set = rules.length === 0 ? "-" : digestOf(JSON.stringify(patterns));
   for (const [pattern, pool] of patterns) if (!rows.has(`^${set}${pattern}`)) rows.set(`^${set}${pattern}`, pool);
   return [set, routing.sticky === null || shares.length <= 1 ? "-" : digestOf(routing.sticky), ...pools].join(":");
 }
 
 /** PCRE, for the text of all headers: each "name: value\r\n", with its name in lower case. */
-function patternOf({ by, name, value }: Rule): string {
+function buildPattern({ by, name, value }: Rule): string {
   const line = "(?s:.*\\n)?";
   if (by === "header") return `${line}${escaped(`${name.toLowerCase()}: ${value}`)}\\r`;
   return `${line}cookie:(?:[^\\r]*\\x3B)?\\x20*${escaped(`${name}=${value}`)}\\x20*[\\x3B\\r]`;

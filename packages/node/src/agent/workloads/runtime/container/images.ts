@@ -4,7 +4,7 @@ import { readdir, rm, stat, symlink, utimes, writeFile } from "node:fs/promises"
 import { basename, join } from "node:path";
 import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import type { Task } from "../runtime.ts";
-import { obstacleOf, runTool, tolerate } from "../tool.ts";
+import { failureMessage, runTool, tolerate } from "../tool.ts";
 import { podman } from "./podman.ts";
 
 /** Updates and scheduled jobs come back for their image. */
@@ -41,7 +41,7 @@ export class Images {
   /** Drops the record of an image that somebody has removed from podman, and says whether it did. */
   async forgetIfGone(task: Task): Promise<boolean> {
     const known = recordIn(this.#fileOf(task));
-    if (known === null || (await obstacleOf(podman("image", "exists", known.id))) === null) return false;
+    if (known === null || (await failureMessage(podman("image", "exists", known.id))) === null) return false;
     await rm(this.#fileOf(task), { force: true });
     return true;
   }
@@ -53,7 +53,7 @@ export class Images {
       if (Date.now() - (await stat(file)).mtimeMs < unusedMsMax) continue;
       if ((await readdir(this.#tasks).catch(() => [])).some((id) => existsSync(join(this.#tasks, id, pinOf(file))))) continue;
       const known = recordIn(file);
-      if (known?.isOurs && (await obstacleOf(podman("rmi", "--ignore", known.id))) !== null) continue;
+      if (known?.isOurs && (await failureMessage(podman("rmi", "--ignore", known.id))) !== null) continue;
       await rm(file, { force: true });
     }
   }

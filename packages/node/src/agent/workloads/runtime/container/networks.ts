@@ -13,7 +13,7 @@ const create = (name: string, options: readonly string[]) =>
 const knownSubnets = new Map<string | null, readonly string[]>();
 
 /** From which the tenant's containers reach the node, such as "10.89.0.0/24". Needs root. */
-export async function subnetsOf(tenant: string | null): Promise<readonly string[]> {
+export async function readSubnets(tenant: string | null): Promise<readonly string[]> {
   const inspect = () => podman("network", "inspect", "--format={{range .Subnets}}{{.Subnet}} {{end}}", natName(tenant));
   const subnets =
     knownSubnets.get(tenant) ?? (await inspect().catch(() => create(natName(tenant), natOptions).then(inspect))).split(" ");

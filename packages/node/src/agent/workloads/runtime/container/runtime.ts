@@ -16,7 +16,7 @@ import type { Launcher } from "../launcher.ts";
 import { sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
-import { lastWords, obstacleOf, runTool, tolerate, toolEnvironment } from "../tool.ts";
+import { lastWords, failureMessage, runTool, tolerate, toolEnvironment } from "../tool.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { macAddress } from "../mac-address.ts";
@@ -45,7 +45,7 @@ export class ContainerRuntime implements Runtime {
     this.#dataDir = dataDir;
     this.#launcher = launcher;
     this.#images = new Images(dataDir);
-    setInterval(() => void obstacleOf(this.#images.removeUnused()), unusedMsMax / 4).unref();
+    setInterval(() => void failureMessage(this.#images.removeUnused()), unusedMsMax / 4).unref();
   }
 
   /** Runs a container, until that has worked once. */
@@ -55,7 +55,7 @@ export class ContainerRuntime implements Runtime {
     if (/version (?:[0-3]|4\.[0-2])\./.test(version)) return `${version} is too old; install 4.3 or later`;
     if (!existsSync("/sys/fs/cgroup/cgroup.controllers"))
       return "containers need cgroup v2, and this node has cgroup v1 or both; boot it with systemd.unified_cgroup_hierarchy=1";
-    this.#trial ??= obstacleOf(this.#runTrial()).then((obstacle) => {
+    this.#trial ??= failureMessage(this.#runTrial()).then((obstacle) => {
       if (obstacle !== null) setTimeout(() => (this.#trial = undefined), retrialMs).unref();
       return obstacle;
     });
@@ -140,7 +140,7 @@ export class ContainerRuntime implements Runtime {
     return {
       ...execution,
       kill: () => {
-        if (!hasEnded) void obstacleOf(killMarked(mark));
+        if (!hasEnded) void failureMessage(killMarked(mark));
         execution.kill();
       },
     };
@@ -168,7 +168,7 @@ export class ContainerRuntime implements Runtime {
     if (pidOf(task) !== null) return;
     await this.#launcher.stop(task, null, 1_000);
     this.#networks.forget();
-    throw new Error(`podman cannot start a container: ${waitedMs() < startMsMax ? said(task) : "it took too long"}`);
+    throw new Error(`podman cannot start a container: ${waitedMs() < startMsMax ? lastLogLines(task) : "it took too long"}`);
   }
 
   /** The node's own `true` in a container like any other. It needs no image. */
@@ -186,7 +186,8 @@ export class ContainerRuntime implements Runtime {
       await this.#run(task, trialLimits, [...options, "--rm", "--rootfs", root, "true"]);
       await this.#launcher.stop(task, null, cleanupMsMax);
       const seen = await this.#launcher.observe(task);
-      if (seen.state !== "exited" || seen.exit.code !== 0) throw new Error(`podman cannot run a container: ${said(task)}`);
+      if (seen.state !== "exited" || seen.exit.code !== 0)
+        throw new Error(`podman cannot run a container: ${lastLogLines(task)}`);
     } finally {
       await this.#launcher.remove(task);
       await rm(join(task.folder, logName), { force: true });
@@ -195,7 +196,7 @@ export class ContainerRuntime implements Runtime {
 
   /** Without a cgroup of ours around it, a container survives a podman that was killed. */
   async #settle(task: Task, exit: Exit): Promise<Exit> {
-    if (!this.#hasLimits() && exit.code !== 0) await obstacleOf(podman("stop", "--ignore", "--time=0", containerName(task)));
+    if (!this.#hasLimits() && exit.code !== 0) await failureMessage(podman("stop", "--ignore", "--time=0", containerName(task)));
     return exit;
   }
 
@@ -209,7 +210,7 @@ export class ContainerRuntime implements Runtime {
 }
 
 const pidOf = (task: Place): number | null => Number(textIn(pidFile(task))) || null;
-const said = ({ folder }: Place): string => lastWords(textIn(join(folder, logName)).slice(-4_096));
+const lastLogLines = ({ folder }: Place): string => lastWords(textIn(join(folder, logName)).slice(-4_096));
 
 /** With the anonymous volumes of its image. When conmon was killed, the first attempt only notices that. */
 async function removeContainer(task: Task): Promise<void> {

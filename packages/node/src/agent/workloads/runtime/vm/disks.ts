@@ -24,7 +24,7 @@ const otherFormats = {
   VHDX: "7668647866696c65",
 };
 
-const volumesOf = ({ template, volumes }: Task) =>
+const listVolumes = ({ template, volumes }: Task) =>
   template.volumes.map((volume) => {
     const disk = volumes[volume.name];
     if (disk === undefined) throw new Error(`the volume ${volume.name} is not attached`);
@@ -35,8 +35,8 @@ const volumesOf = ({ template, volumes }: Task) =>
       format: volume.driver === "qcow2" ? ("qcow2" as const) : ("raw" as const),
     };
   });
-const rootVolume = (task: Task) => volumesOf(task).find(({ path }) => path === "/");
-export const dataDisks = (task: Task) => volumesOf(task).filter(({ path }) => path !== "/");
+const rootVolume = (task: Task) => listVolumes(task).find(({ path }) => path === "/");
+export const dataDisks = (task: Task) => listVolumes(task).filter(({ path }) => path !== "/");
 export const scratchDisk = (task: Task): string => join(task.folder, "root.disk");
 
 /** Only QEMU reads qcow2. A volume is a full copy, because it outlives the image. */
@@ -50,7 +50,7 @@ export function rootDisk(task: Task): DiskFile | null {
 export async function prepareDisks(task: Task, signal: AbortSignal): Promise<void> {
   await prepareRoot(task, signal);
   for (const disk of dataDisks(task)) if (await isBlank(disk)) await format(disk, signal);
-  for (const disk of volumesOf(task)) if (!disk.isDevice) await grow(disk, disk.sizeBytes);
+  for (const disk of listVolumes(task)) if (!disk.isDevice) await grow(disk, disk.sizeBytes);
 }
 
 /** Tells the driver of qcow2 volumes where to ask for a snapshot. The devices are those of the command line. */
@@ -61,7 +61,7 @@ export async function noteMonitor(task: Task, runFolder: string): Promise<void> 
       await writeFile(monitorNoteIn(dirname(disk.file)), JSON.stringify({ runFolder, device } satisfies MonitorNote));
 }
 
-async function format(disk: ReturnType<typeof volumesOf>[number], signal: AbortSignal): Promise<void> {
+async function format(disk: ReturnType<typeof listVolumes>[number], signal: AbortSignal): Promise<void> {
   const [raw, unlimited] = [disk.format === "raw" ? disk.file : `${disk.file}.raw`, { signal, timeout: 0 }];
   if (!disk.isDevice)
     await runTool("install", ["-m", "600", "/dev/null", raw]).then(() => grow({ file: raw, format: "raw" }, disk.sizeBytes));
@@ -91,23 +91,23 @@ async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
       `${named.name} does not fit the volume ${volume.name}: give it ${Math.ceil(image.sizeBytes / MiB)} MiB or more`,
     );
   const sizeBytes = Math.ceil(Math.max(image.sizeBytes, volume?.sizeBytes ?? resources.diskBytes) / MiB) * MiB;
-  const draft = `${volume?.isDevice === true ? scratchDisk(task) : root.file}.new`;
+  const temporary = `${volume?.isDevice === true ? scratchDisk(task) : root.file}.new`;
   try {
     if (volume !== undefined || root.format === "raw")
-      await runTool("qemu-img", ["convert", "-t", "writeback", "-f", image.format, "-O", root.format, image.file, draft], {
+      await runTool("qemu-img", ["convert", "-t", "writeback", "-f", image.format, "-O", root.format, image.file, temporary], {
         signal,
         timeout: 0,
       });
     else
-      await runTool("qemu-img", ["create", "-f", "qcow2", "-F", image.format, "-b", image.file, draft, `${sizeBytes}`], {
+      await runTool("qemu-img", ["create", "-f", "qcow2", "-F", image.format, "-b", image.file, temporary, `${sizeBytes}`], {
         signal,
         timeout: 0,
       });
-    if (volume?.isDevice === true) return await copyToDevice(draft, root.file, signal);
-    await grow({ ...root, file: draft }, sizeBytes);
-    await move(draft, root.file);
+    if (volume?.isDevice === true) return await copyToDevice(temporary, root.file, signal);
+    await grow({ ...root, file: temporary }, sizeBytes);
+    await move(temporary, root.file);
   } finally {
-    await runTool("rm", ["-f", "--", draft]);
+    await runTool("rm", ["-f", "--", temporary]);
   }
 }
 
@@ -123,7 +123,7 @@ async function copyToDevice(file: string, device: string, signal: AbortSignal): 
 
 /** A qcow2 header can name any file of the node, so QEMU opens none that is unchecked. Offsets: QEMU's docs/interop/qcow2. */
 async function inspectImage(file: string, name: string): Promise<Image> {
-  const head = await headOf(file);
+  const head = await readHead(file);
   const [other] = Object.entries(otherFormats).find(([, magic]) => head.toString("hex", 0, 8).startsWith(magic)) ?? [];
   if (other !== undefined) throw new Error(`${name} has the format ${other}: unpack or convert it to raw or qcow2`);
   if (head.toString("latin1", 0, 4) !== "QFI\xfb") return { file, format: "raw", sizeBytes: (await stat(file)).size };
@@ -137,23 +137,23 @@ async function inspectImage(file: string, name: string): Promise<Image> {
 
 /** The UUID in an ext4 superblock. */
 export const fileSystemId = async (disk: DiskFile): Promise<string> =>
-  (await contentHeadOf(disk)).toString("hex", 0x468, 0x478).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+  (await readContentHead(disk)).toString("hex", 0x468, 0x478).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 
 /** A qcow2 image gets its name when it is complete. */
 const isBlank = async ({ file, format: type }: DiskFile): Promise<boolean> =>
-  type === "qcow2" ? !(await isFile(file)) : (await headOf(file)).every((byte) => byte === 0);
+  type === "qcow2" ? !(await isFile(file)) : (await readHead(file)).every((byte) => byte === 0);
 
 /** As the machine sees it. */
-async function contentHeadOf({ file, format: type }: DiskFile): Promise<Buffer> {
-  if (type === "raw") return headOf(file);
+async function readContentHead({ file, format: type }: DiskFile): Promise<Buffer> {
+  if (type === "raw") return readHead(file);
   await runTool("qemu-img", ["dd", "-U", "-f", "qcow2", `bs=${headBytes}`, "count=1", `if=${file}`, `of=${file}.head`]);
-  const head = await headOf(`${file}.head`);
+  const head = await readHead(`${file}.head`);
   await runTool("rm", ["--", `${file}.head`]);
   return head;
 }
 
 /** Zeros where the file is missing or shorter. */
-async function headOf(file: string): Promise<Buffer> {
+async function readHead(file: string): Promise<Buffer> {
   const hex = await runTool("od", ["-An", "-v", "-tx1", `-N${headBytes}`, "--", file]).catch(
     tolerate(/No such file or directory$/),
   );

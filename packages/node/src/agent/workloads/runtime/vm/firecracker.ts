@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
-import { obstacleOf, runTool } from "../tool.ts";
+import { failureMessage, runTool } from "../tool.ts";
 import { Channel } from "./channel.ts";
 import { guestNeeds, seedLine, withConsoleWatch } from "./console-watch.ts";
 import { dataDisks, rootDisk } from "./disks.ts";
@@ -38,7 +38,8 @@ export class Firecracker implements Engine {
   }
 
   async probe(): Promise<string | null> {
-    const missing = (await obstacleOf(runTool("firecracker", ["--version"]))) ?? (await obstacleOf(runTool(qemu, ["--version"])));
+    const missing =
+      (await failureMessage(runTool("firecracker", ["--version"]))) ?? (await failureMessage(runTool(qemu, ["--version"])));
     return missing ?? ((await kvmWorks(this.#dataDir)) ? null : "Firecracker needs KVM, which runs no guest on this node");
   }
 

@@ -26,7 +26,7 @@ export async function guestExec(openShell: OpenShell, inputs: Inputs, request: E
   const timer = setTimeout(() => session.abort(), openTimeoutMs);
   try {
     const control = await open(controlScript);
-    return executionOf(await open(dataScript(inputs, request)), control, marker, session);
+    return wrapChannels(await open(dataScript(inputs, request)), control, marker, session);
   } catch (error) {
     const failure = session.signal.aborted ? new Error(`the guest did not answer within ${openTimeoutMs / 1000} s`) : error;
     session.abort();
@@ -66,7 +66,7 @@ exec 3<&- </dev/null
 
 const sizeWords = ({ rows, columns }: TerminalSize): string => `rows ${Math.trunc(rows)} cols ${Math.trunc(columns)}`;
 
-function executionOf(data: Channel, control: Channel, marker: string, session: AbortController): Execution {
+function wrapChannels(data: Channel, control: Channel, marker: string, session: AbortController): Execution {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const copy = (from: Channel, to: PassThrough) => pipeline(from.until(marker), to, { end: false });
   const finished = Promise.all([copy(data, stdout), copy(control, stderr)]).then(async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { bootId } from "../processes.ts";
-import { obstacleOf, runTool, type ToolError } from "../tool.ts";
+import { failureMessage, runTool, type ToolError } from "../tool.ts";
 import { bareOptions, qemu } from "./qemu-command.ts";
 
 /**
@@ -17,7 +17,7 @@ const timeoutMs = 4_000;
 
 /** Remembered until the next boot. */
 export async function kvmWorks(dataDir: string): Promise<boolean> {
-  if ((await obstacleOf(access("/dev/kvm", constants.R_OK | constants.W_OK))) !== null) return false;
+  if ((await failureMessage(access("/dev/kvm", constants.R_OK | constants.W_OK))) !== null) return false;
   const file = join(dataDir, "kvm-probe");
   const [boot, known] = textIn(file).split(" ");
   if (boot === bootId()) return known === "true";

@@ -8,7 +8,7 @@ import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Launcher } from "../launcher.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
-import { lastWords, obstacleOf, runTool, toolEnvironment } from "../tool.ts";
+import { lastWords, failureMessage, runTool, toolEnvironment } from "../tool.ts";
 import { attachTap, removeTap } from "../vlan.ts";
 import type { Channel } from "./channel.ts";
 import { prepareDisks, scratchDisk } from "./disks.ts";
@@ -55,7 +55,7 @@ export class MachineRuntime implements Runtime {
 
   async probe(): Promise<string | null> {
     if (process.arch !== "x64") return "virtual machines need an x86-64 node";
-    return (await this.#engine.probe()) ?? obstacleOf(runTool("qemu-img", ["--version"]));
+    return (await this.#engine.probe()) ?? failureMessage(runTool("qemu-img", ["--version"]));
   }
 
   prepare = prepareDisks;
@@ -130,7 +130,7 @@ export class MachineRuntime implements Runtime {
 
   async #awaitEngine(task: Task, runFolder: string): Promise<void> {
     const giveUpAt = performance.now() + startTimeoutMs;
-    while ((await obstacleOf(this.#engine.ping(runFolder, AbortSignal.timeout(startTimeoutMs)))) !== null) {
+    while ((await failureMessage(this.#engine.ping(runFolder, AbortSignal.timeout(startTimeoutMs)))) !== null) {
       const seen = await this.#launcher.observe(task);
       if (seen.state === "exited" && seen.exit.code === 0) return;
       if (seen.state !== "running" || performance.now() > giveUpAt)
@@ -144,8 +144,8 @@ export class MachineRuntime implements Runtime {
 const unbootedMarker = ({ folder }: Task): string => join(folder, "unbooted");
 
 async function logTail({ folder }: Task): Promise<string> {
-  const tailOf = async (file: string) =>
+  const readTail = async (file: string) =>
     text(createReadStream(file, { start: Math.max(0, (await stat(file)).size - tailBytes) }));
-  const tails = await Promise.all([`${logName}.1`, logName].map((name) => tailOf(join(folder, name)).catch(() => "")));
+  const tails = await Promise.all([`${logName}.1`, logName].map((name) => readTail(join(folder, name)).catch(() => "")));
   return tails.join("").slice(-tailBytes);
 }

@@ -105,7 +105,7 @@ export function relayedAddress(task: Task, host: QemuHost): string | null {
 
 function networkOptions(task: Task, host: QemuHost): string[] {
   const { tap } = host;
-  const card = (id: "user" | "tenant", backend: string): string[] => [
+  const nicArguments = (id: "user" | "tenant", backend: string): string[] => [
     "-netdev",
     `${backend},id=${id}`,
     ...virtio(task, "virtio-net", `netdev=${id},mac=${macAddress(task, id)}${isMicro(task) ? "" : ",romfile="}`),
@@ -123,7 +123,7 @@ function networkOptions(task: Task, host: QemuHost): string[] {
   const addresses = { tcp: relayedAddress(task, host) ?? task.host, udp: task.host };
   const rules = forwards.map(({ protocol, from, to }) => `,hostfwd=${protocol}:${addresses[protocol]}:${from}-:${to}`);
   return [
-    ...card("user", `user,restrict=${isRestricted(host) ? "on" : "off"}${rules.join("")}`),
-    ...(tap === null ? [] : card("tenant", `tap,ifname=${escaped(tap)},script=no,downscript=no`)),
+    ...nicArguments("user", `user,restrict=${isRestricted(host) ? "on" : "off"}${rules.join("")}`),
+    ...(tap === null ? [] : nicArguments("tenant", `tap,ifname=${escaped(tap)},script=no,downscript=no`)),
   ];
 }

@@ -3,7 +3,7 @@ import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import type { Launcher } from "../launcher.ts";
 import { withResolver } from "../resolver-mounts.ts";
 import type { Task } from "../runtime.ts";
-import { obstacleOf, runTool } from "../tool.ts";
+import { failureMessage, runTool } from "../tool.ts";
 import { Channel } from "./channel.ts";
 import { noteMonitor } from "./disks.ts";
 import { portForwards } from "./hardware.ts";
@@ -35,7 +35,7 @@ export class Qemu implements Engine {
     this.#dataDir = dataDir;
   }
 
-  probe = (): Promise<string | null> => obstacleOf(runTool(qemu, ["-action", "panic=exit-failure", "--version"]));
+  probe = (): Promise<string | null> => failureMessage(runTool(qemu, ["-action", "panic=exit-failure", "--version"]));
   ping = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "query-status", signal);
   askToStop = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "system_powerdown", signal);
 
@@ -62,7 +62,7 @@ export class Qemu implements Engine {
   /** One at a time for each machine. */
   openShell(runFolder: string, signal: AbortSignal): Promise<Channel> {
     const opened = (this.#queues.get(runFolder) ?? Promise.resolve()).then(() => attachShell(runFolder, signal));
-    const done: Promise<unknown> = obstacleOf(opened).then(
+    const done: Promise<unknown> = failureMessage(opened).then(
       () => this.#queues.get(runFolder) === done && this.#queues.delete(runFolder),
     );
     this.#queues.set(runFolder, done);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Task } from "../runtime.ts";
-import { obstacleOf, runTool } from "../tool.ts";
+import { failureMessage, runTool } from "../tool.ts";
 
 /** Distributions keep it out of the PATH, so one that is there was put there on purpose. */
 const daemon = () =>
@@ -16,10 +16,11 @@ const daemon = () =>
 /** Starts the daemon as a machine would, on an empty folder. */
 export async function probeVirtiofs(): Promise<string | null> {
   if (daemon() === undefined) return "virtiofsd is not installed";
-  if ((await obstacleOf(runTool("unshare", ["--mount", "true"]))) !== null) return "virtiofsd needs an agent that runs as root";
+  if ((await failureMessage(runTool("unshare", ["--mount", "true"]))) !== null)
+    return "virtiofsd needs an agent that runs as root";
   const cwd = await mkdtemp(join(tmpdir(), "aether-virtiofs-"));
   const trial = runTool("sh", ["-c", `${serveCommand("trial", "trial", true)}\nkill -9 $!; wait`], { cwd, timeout: 30_000 });
-  const obstacle = await obstacleOf(trial);
+  const obstacle = await failureMessage(trial);
   await rm(cwd, { recursive: true, force: true });
   return obstacle?.replace(/^sh failed/, "virtiofsd does not start") ?? null;
 }

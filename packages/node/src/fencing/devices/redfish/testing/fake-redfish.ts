@@ -149,12 +149,12 @@ export class FakeRedfish extends FakeDevice {
       const [value, allowed] = [at(body, parameter), listAt(action, `${parameter}@Redfish.AllowableValues`)];
       if (typeof value !== "string" || Object.keys(objectAt(body)).length > 1) return refusal(400, "ActionParameterUnknown");
       if (allowed.length > 0 && !allowed.includes(value)) return refusal(400, "ActionParameterNotSupported");
-      return this.#switch(owner, value);
+      return this.#applyPowerOrder(owner, value);
     }
     return refusal(404, "ResourceMissingAtURI");
   }
 
-  #switch(path: string, value: string): Response {
+  #applyPowerOrder(path: string, value: string): Response {
     const resource = this.resource(path);
     const [before, after] = [resource["PowerState"], /Off|Shutdown/.test(value) ? "Off" : "On"];
     if (before === after && value.endsWith(after)) return this.#refusals.alreadySo;

@@ -1,0 +1,44 @@
+/**
+ * What a file says otherwise than a cluster that was made from here: by the cluster's own row, or by this computer's record when no member
+ * answers.
+ */
+import { compareConfigurations, type Difference } from "@aether/core/internal/config/changes";
+import { planFor, type ClusterPlan } from "../provision/cluster-plan.ts";
+import type { Journal } from "../../base/home/journal.ts";
+import { clientOf, type ClusterAnswer } from "../../base/context/api.ts";
+import { connectContext } from "../../base/context/connection.ts";
+import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { differencesFrom } from "./difference.ts";
+
+const askMs = 3_000;
+
+export async function findDifferences(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<readonly Difference[]> {
+  const cluster = await askCluster(journal, shell);
+  return cluster === null
+    ? compareConfigurations(journal.configuration, planFor(plan, journal.configuration ?? null).configuration, plan.references)
+    : differencesFrom(cluster, plan);
+}
+
+async function askCluster({ name }: Journal, shell: Shell): Promise<ClusterAnswer | null> {
+  const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
+  if (context === undefined) return null;
+  try {
+    const connection = await connectContext(context);
+    try {
+      return await clientOf(connection.api).cluster.get({ query: { consistency: "stale" }, timeoutMs: askMs });
+    } finally {
+      connection.close();
+    }
+  } catch (error) {
+    if (error instanceof Failure) return null;
+    throw error;
+  }
+}
+
+/** `cluster apply` changes all but the size. */
+export const remedyFor = (keys: readonly string[], { file, size }: ClusterPlan): string =>
+  keys.every((key) => key === "cluster.size")
+    ? `for that size: aether cluster scale --members ${size}`
+    : `apply the file: aether cluster apply ${file}`;

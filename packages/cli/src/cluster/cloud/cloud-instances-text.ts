@@ -1,0 +1,71 @@
+/** What `aether cluster status` says about the machines of a cluster in a cloud, when there is something to say. */
+import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
+import type { CloudInstanceAnswer, CloudInstancesAnswer } from "../../base/context/api.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Paint } from "../../base/terminal/shell.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
+
+export type CloudInstancesView = Pick<CloudInstancesAnswer, "troubles" | "targets">;
+
+/** A line for each thing that waits for a person or for the vendor, and one for agents' machines. `nowMs`: Unix milliseconds. */
+export function renderCloudInstances(
+  { instances, troubles, targets }: CloudInstancesAnswer,
+  nowMs: number,
+  paint: Paint,
+): string {
+  const since = (at: number): string => `since ${humanDuration(Math.max(0, nowMs - at))}`;
+  const linesOf = (rows: readonly CloudInstanceAnswer[]) => rows.flatMap((one) => instanceText(one, since, paint));
+  const ofAgents = instances.filter(({ agent }) => agent !== undefined);
+  const agentLines = linesOf(ofAgents.toSorted((a, b) => Number(b.held) - Number(a.held)));
+  const lines = [
+    ...troubles.map((one) => paint("red", `MACHINES ${since(one.at)}: ${printable(faultText(one))}`)),
+    ...linesOf(instances.filter(({ agent }) => agent === undefined)),
+    ...agentMachines(ofAgents),
+    ...agentLines.slice(0, agentLinesMax),
+    ...(agentLines.length > agentLinesMax
+      ? [`… and ${agentLines.length - agentLinesMax} more: aether cluster status -o json`]
+      : []),
+    ...(targets !== null && targets.done === null
+      ? [paint("yellow", `load balancer ${printable(targets.balancer)}: to be changed ${since(targets.at)}`)]
+      : []),
+  ];
+  return lines.map((line) => `${line}\n`).join("");
+}
+
+const agentLinesMax = 5;
+
+function agentMachines(rows: readonly CloudInstanceAnswer[]): readonly string[] {
+  const byState = Map.groupBy(
+    rows.filter(({ state }) => mayLive(state)),
+    ({ state }) => state,
+  );
+  return byState.size === 0
+    ? []
+    : [`machines of agents: ${[...byState].map(([state, all]) => `${all.length} ${state}`).join(", ")}`];
+}
+
+type Fault = NonNullable<CloudInstanceAnswer["fault"]>;
+
+/** The vendor's words, and what its support asks for. */
+function faultText({ tag, code, requestId, message }: Pick<Fault, "tag" | "code" | "requestId" | "message">): string {
+  const facts = [tag, code === "" ? "" : `code ${code}`, requestId === "" ? "" : `request ${requestId}`];
+  return `${message} (${facts.filter((fact) => fact !== "").join(", ")})`;
+}
+
+function instanceText(row: CloudInstanceAnswer, since: (at: number) => string, paint: Paint): readonly string[] {
+  const { node, state, fault, held, fruitless, why, tried, attempt } = row;
+  if (held && fault !== null)
+    return [paint("red", `NO MACHINE FOR ${node} ${since(fault.at)}: ${printable(faultText(fault))}; ${retry(node)}`)];
+  if (held) {
+    const text = `NO MACHINE FOR ${node} ${since(row.since)}: ${fruitless} came to nothing, the last: ${printable(why)}; ${retry(node)}`;
+    return [paint("red", text)];
+  }
+  if (state === "refused" && fault !== null)
+    return [paint("yellow", `no room for ${node} in ${counted(tried.length, "place")} so far: ${printable(faultText(fault))}`)];
+  if (state === "stopping" || state === "stopped" || state === "removing")
+    return [paint("yellow", `the machine of ${node}, attempt ${attempt}, is ${state} ${since(row.since)}: ${printable(why)}`)];
+  return [];
+}
+
+const retry = (node: string): string => `mend it, then: aether node retry ${node}`;

@@ -1,0 +1,137 @@
+/** Canary analysis: hasBaseline a candidate's traffic with the stable release's. `verdict-rules.ts` acts on the verdict. */
+import * as Schema from "effect/Schema";
+import { Index, text } from "../../kernel/fields.ts";
+import { whole, type Rollout } from "../release/rollout.ts";
+import { latencyBoundsMs, latencyQuantileMs, type Traffic } from "../routing/traffic.ts";
+
+export const Counts = Schema.Struct({
+  requests: Index,
+  errors: Index,
+  /** Slower than the judgement's `slowMs`. */
+  slow: Index,
+  /** The upper bound of the 95th percentile's bucket. Null: no answers, or beyond the last bucket. */
+  p95Ms: Schema.NullOr(Index),
+});
+export type Counts = typeof Counts.Type;
+
+export const Judgement = Schema.Struct({
+  verdict: Schema.Literals(["broken", "worse", "little-traffic", "stable-unhealthy", "fine"]),
+  why: text(200),
+  stable: Counts,
+  candidate: Counts,
+  slowMs: Schema.NullOr(Index),
+});
+export type Judgement = typeof Judgement.Type;
+
+export interface Limits extends Pick<Rollout, "minRequests" | "maxErrorRate" | "maxLatencyMs"> {
+  /** The candidate's share, and for how long the stage has lasted. */
+  readonly split?: number | null;
+  readonly elapsedMs?: number;
+}
+
+/** Fewer requests are too small a sample for a side's rates. */
+const requestsMin = 20;
+const brokenErrorRate = 0.25;
+const healthyErrorRate = 0.05;
+/** The candidate may fail or hang this many times as often as the stable side, whose rate is only an estimate. */
+const tolerance = 2;
+/** Always tolerated, or a stable side without errors would leave the candidate no room. */
+const errorRateMin = 0.005;
+/** Twice the 5 % of the stable side's answers that are slower than its own 95th percentile. */
+const slowRate = 0.1;
+/** An excess counts from this many requests on, and only if chance explains it less often than `chanceMax`. */
+const errorsMin = 5;
+const slowMin = 10;
+const chanceMax = 0.001;
+/** Added to the stable side's hung requests: how many wait at one moment is a small and unsteady number. */
+const hungByChance = 2;
+/** A fresh process is slower by a few milliseconds, which nobody notices. */
+const slowMsMin = 20;
+
+/**
+ * Both tallies must cover the same time and the same proxies. The first verdict that applies wins:
+ * - `broken`: the candidate fails a large share of requests, and the stable side does not;
+ * - `worse`: it has significantly more failed, slow or hung requests than are tolerated;
+ * - `little-traffic`: it has had too few requests to pass;
+ * - `stable-unhealthy`: it is no worse, but both sides exceed the blueprint's limits;
+ * - `fine`.
+ */
+export function evaluateCandidate(stableTraffic: Traffic, candidateTraffic: Traffic, limits: Limits): Judgement {
+  // Without a baseline, the blueprint's limits take the stable side's place.
+  const hasBaseline = stableTraffic.requests >= requestsMin;
+  const p95 = latencyQuantileMs(stableTraffic, 0.95);
+  const slowMs = bucketBound(hasBaseline && p95 !== null ? Math.max(slowMsMin, p95) : limits.maxLatencyMs);
+  const stable = toCounts(stableTraffic, slowMs);
+  const candidate = toCounts(candidateTraffic, slowMs);
+  const { requests, errors, slow } = candidate;
+  const stableRate = hasBaseline ? stable.errors / stable.requests : 0;
+  const conclude = (verdict: Judgement["verdict"], why: string): Judgement => ({ verdict, why, stable, candidate, slowMs });
+
+  const usual = hasBaseline
+    ? `${rateText(stableRate)} on the stable side`
+    : `a limit of ${rateText(limits.maxErrorRate / whole)}`;
+  const failed = `${errors} of ${requests} requests failed, against ${usual}`;
+  if (requests >= requestsMin && errors / requests >= brokenErrorRate && stableRate < healthyErrorRate)
+    return conclude("broken", failed);
+  const toleratedRate = hasBaseline ? Math.max(errorRateMin, tolerance * stableRate) : limits.maxErrorRate / whole;
+  if (isSignificant(errors, errorsMin, requests * toleratedRate)) return conclude("worse", failed);
+  if (isSignificant(slow, slowMin, requests * slowRate))
+    return conclude("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
+  const hung = countHung(candidateTraffic);
+  const begun = countBegun(candidateTraffic);
+  if (isSignificant(hung, errorsMin, toleratedHung(stableTraffic, begun, limits)))
+    return conclude("worse", `${hung} of ${begun} requests have got no answer`);
+  if (requests < limits.minRequests)
+    return conclude("little-traffic", `${requests} of the ${limits.minRequests} requests that it needs`);
+  if (exceedsLimits(stableTraffic, limits) && exceedsLimits(candidateTraffic, limits))
+    return conclude("stable-unhealthy", "both sides are beyond the blueprint's limits");
+  return conclude("fine", `${errors} of ${requests} requests failed`);
+}
+
+/** A request that hangs has neither a status nor a latency, whether its client still waits or has given up. */
+const countHung = ({ unanswered = 0, waiting = 0 }: Traffic): number => unanswered + waiting;
+const countBegun = (traffic: Traffic): number =>
+  Math.max(traffic.requests, traffic.latency.reduce((sum, count) => sum + count, 0) + countHung(traffic));
+
+/** How many of the candidate's `begun` requests may have no answer. Long polls and visitors who leave are usual for some services. */
+function toleratedHung(stable: Traffic, begun: number, { split, maxLatencyMs, elapsedMs = Infinity }: Limits): number {
+  const share = (split ?? 0) / whole;
+  // Without a stable side only `max_latency` says what is usual. Whatever came within that time may still wait.
+  if (share === 1 || stable.requests < requestsMin)
+    return maxLatencyMs === null ? begun : begun * (slowRate + maxLatencyMs / Math.max(1, elapsedMs));
+  // The stable side also answers what it was sent before the stage, at a larger share. So its own count can be too high a base.
+  const ratio = Math.max(begun / countBegun(stable), share / (1 - share));
+  return Math.max(begun * errorRateMin, tolerance * (countHung(stable) + hungByChance) * ratio);
+}
+
+function exceedsLimits(traffic: Traffic, { maxErrorRate, maxLatencyMs }: Limits): boolean {
+  const { requests, errors, slow } = toCounts(traffic, bucketBound(maxLatencyMs));
+  return isSignificant(errors, errorsMin, (requests * maxErrorRate) / whole) || isSignificant(slow, slowMin, requests * slowRate);
+}
+
+/** Rounds up to a bound of the histogram, which only tells on which side of a bound an answer fell. */
+const bucketBound = (ms: number | null): number | null => latencyBoundsMs.find((bound) => bound >= (ms ?? Infinity)) ?? null;
+
+function toCounts(traffic: Traffic, slowMs: number | null): Counts {
+  const within = latencyBoundsMs.findIndex((bound) => bound === slowMs);
+  const slow = within < 0 ? 0 : traffic.latency.slice(within + 1).reduce((sum, count) => sum + count, 0);
+  const p95Ms = latencyQuantileMs(traffic, 0.95);
+  return { requests: traffic.requests, errors: traffic.errors, slow, p95Ms: p95Ms === Infinity ? null : p95Ms };
+}
+
+const isSignificant = (seen: number, least: number, mean: number): boolean =>
+  seen >= least && seen > mean && poissonTail(seen, mean) < chanceMax;
+
+/** P(X ≥ count) for a Poisson variable whose mean is below `count`. Summed upwards from `count`, where the terms only fall. */
+export function poissonTail(count: number, mean: number): number {
+  if (mean === 0) return 0;
+  // ln(count!) by Stirling's series, which is good to 7 digits from 5 on.
+  const lnFactorial =
+    count * Math.log(count) - count + Math.log(2 * Math.PI * count) / 2 + 1 / (12 * count) - 1 / (360 * count ** 3);
+  let sum = 0;
+  for (let [k, term] = [count, Math.exp(count * Math.log(mean) - mean - lnFactorial)]; term > sum * 1e-9; term *= mean / ++k)
+    sum += term;
+  return sum;
+}
+
+export const rateText = (rate: number): string => `${Number((rate * 100).toFixed(2))}%`;

@@ -1,0 +1,61 @@
+/** Work under way that no backup holds. A restore compares what is wanted, so it would call a cluster restored that is about to change. */
+import { fences } from "../../fencing/fence/state.ts";
+import { pendingStates } from "../../fencing/fence/transitions.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import { machines } from "../../metal/machine/state.ts";
+import { reboots } from "../reboot/state.ts";
+import { rotations } from "../../identity/rotation/state.ts";
+import { isRunning } from "../../identity/rotation/transitions.ts";
+import { upgrades } from "../../cluster/upgrade/state.ts";
+import { isOpen, replacesData, volumeJobs } from "../../storage/job/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
+
+/** Something that is not as the backup has it, and what to type. */
+export interface LooseEnd {
+  readonly what: string;
+  readonly command: string;
+}
+
+/** Of each kind. */
+const listedMax = 1_000;
+
+export function findOngoingWork(world: World): readonly LooseEnd[] {
+  const each = <R>(table: Table<R>, describe: (stored: Stored<R>) => LooseEnd | false): readonly LooseEnd[] =>
+    [...world.all(table)].flatMap((stored) => describe(stored) || []).slice(0, listedMax);
+  return [
+    ...each(machines, ({ id, row: { request, phase } }) => {
+      const work = request?.purpose ?? (phase === "installing" ? "installation" : null);
+      return work !== null && { what: `the ${work} of machine ${id} goes on`, command: `aether machine cancel ${id}` };
+    }),
+    ...each(volumeJobs, ({ id, row }) => {
+      const command = row.state === "swapping" ? `aether volume job list ${row.volume}` : `aether volume job cancel ${id}`;
+      return (
+        isOpen(row) &&
+        replacesData(row.task) &&
+        !row.cancelling && { what: `the data of ${row.volume} is being replaced`, command }
+      );
+    }),
+    ...each(
+      volumes,
+      ({ id, row }) =>
+        row.wanted === "deleted" && { what: `volume ${id} is being deleted`, command: `aether volume restore ${id}` },
+    ),
+    ...each(reboots, ({ id, row }) => {
+      const command = row.stopped === null ? `aether reboot cancel ${id}` : `aether reboot show ${id}`;
+      return row.ended === null && { what: `reboot ${id} goes on`, command };
+    }),
+    ...each(
+      fences,
+      ({ id, row }) =>
+        pendingStates.includes(row.state) && { what: `the fence of ${id} goes on`, command: `aether fence show ${id}` },
+    ),
+    ...each(rotations, ({ row }) => {
+      const what = "the rotation of the cluster secret goes on; keep the old secret, which opens the backup's secrets";
+      return isRunning(row.phase) && { what, command: "aether cluster rotate-secret --status" };
+    }),
+    ...each(
+      upgrades,
+      ({ row }) => row.state === "running" && { what: `the upgrade to ${row.to} goes on`, command: "aether cluster status" },
+    ),
+  ];
+}

@@ -1,0 +1,131 @@
+/** Judges a rule about a noun's condition. It checks the things that have changed. */
+import type { MemberFaults } from "../alert-rule/member-faults.ts";
+import type { Conditions, Rule } from "../alert-rule/rules.ts";
+import type { Finding } from "../../kernel/condition.ts";
+import { byName, type World } from "../../kernel/world.ts";
+import { RuleEvaluator } from "./rule-evaluator.ts";
+import { rankSeverity } from "./streaks.ts";
+
+type Known = NonNullable<ReturnType<Conditions["get"]>>;
+
+/** In one pass. */
+const checksMax = 500;
+/** A condition that must hold for long is checked up to so much later, which joins the changes of a busy thing. */
+const delayMsMax = 5_000;
+
+export const subjectNouns = (known: Known): readonly string[] => ("alsoOf" in known ? [known.noun, known.alsoOf] : [known.noun]);
+
+export class ConditionEvaluator extends RuleEvaluator {
+  readonly noun: string;
+  protected readonly isLasting = true;
+  readonly #condition: Known;
+  /** Those whose ids are subjects. */
+  readonly #nouns: readonly string[];
+  readonly #reports: ReadonlyMap<string, MemberFaults>;
+  readonly #unchecked = new Set<string>();
+  /** Those whose last check gave "unknown". */
+  readonly #undecided = new Set<string>();
+  #checkAt = Infinity;
+  #recheckAt = Infinity;
+
+  constructor(rule: Rule, world: World, now: number, condition: Known, reports: ReadonlyMap<string, MemberFaults>) {
+    super(rule, world, now);
+    [this.noun, this.#condition, this.#reports] = [condition.noun, condition, reports];
+    this.#nouns = subjectNouns(condition);
+  }
+
+  /** When {@link check} has work. */
+  get checkAt(): number {
+    return Math.min(this.#checkAt, this.#recheckAt);
+  }
+
+  changed(noun: string, id: string, now: number): void {
+    if (this.#nouns.includes(noun)) this.#queue([id], now);
+    const woken = "check" in this.#condition ? this.#condition.wokenBy?.[noun] : undefined;
+    if (woken !== undefined) this.#queue(woken(this.world, id), now);
+  }
+
+  sweep(now: number): void {
+    const ids = this.#nouns.flatMap((noun) => Array.from(this.world.all(byName(noun)), ({ id }) => id).toSorted());
+    this.#queue([...this.firingSubjects(), ...this.streaks.keys(), ...ids], now);
+  }
+
+  /** Another leader may have raised one of which this member has seen nothing. */
+  checkFiring(now: number): void {
+    this.#queue(
+      this.firingSubjects().filter((subject) => !this.streaks.has(subject)),
+      now,
+    );
+  }
+
+  check(now: number, clusterNow: number): void {
+    if (now >= this.#recheckAt) {
+      this.#recheckAt = Infinity;
+      this.#queue([...this.streaks.keys(), ...this.#undecided], -Infinity);
+    }
+    if (now < this.#checkAt) return;
+    const cost = "check" in this.#condition ? this.#condition.cost : undefined;
+    let left = checksMax;
+    for (const subject of this.#unchecked) {
+      if (left <= 0) break;
+      left -= cost?.(this.world, subject) ?? 1;
+      this.#unchecked.delete(subject);
+      this.#checkOne(subject, now, clusterNow);
+    }
+    if (this.#unchecked.size === 0) this.#checkAt = Infinity;
+  }
+
+  protected isGone(subject: string): boolean {
+    return this.#rowOf(subject) === undefined;
+  }
+
+  protected override isUnchecked(subject: string): boolean {
+    return this.#unchecked.has(subject);
+  }
+
+  #rowOf(subject: string): unknown {
+    return this.#nouns.map((noun) => this.world.get(byName(noun), subject)?.row).find((row) => row !== undefined);
+  }
+
+  #queue(subjects: readonly string[], now: number): void {
+    for (const subject of subjects) if (this.covers(subject)) this.#unchecked.add(subject);
+    if (this.#unchecked.size > 0) this.#checkAt = Math.min(this.#checkAt, now + Math.min(delayMsMax, this.rule.forMs / 20));
+  }
+
+  #checkOne(subject: string, now: number, clusterNow: number): void {
+    let found: Finding | "unknown" | null;
+    try {
+      found = this.#find(subject, clusterNow);
+    } catch (error) {
+      // A defect in one condition must not silence all rules.
+      const next = {
+        when: "this is a defect in Aether; to go on without the rule",
+        command: `aether alerts rule set ${this.rule.name} --off`,
+      };
+      found = { summary: `rule ${this.rule.name} cannot judge ${subject}: ${String(error)}`, next };
+    }
+    const condition = this.#condition;
+    if (found !== null && "check" in condition)
+      this.#recheckAt = Math.min(this.#recheckAt, now + (condition.recheckMs ?? Infinity));
+    this.#undecided.delete(subject);
+    if (found === "unknown") {
+      this.#undecided.add(subject);
+      this.streaks.delete(subject);
+      if (this.loggedLevel(subject) > 0) this.dueAt = -Infinity;
+    } else if (found === null) this.see(subject, null, now);
+    else {
+      const isCritical = rankSeverity(this.rule.severity ?? found.severity ?? condition.severity) === 2;
+      this.see(subject, { level: isCritical ? 2 : 1, finding: () => found }, now);
+    }
+  }
+
+  #find(subject: string, clusterNow: number): Finding | "unknown" | null {
+    const [condition, row] = [this.#condition, this.#rowOf(subject)];
+    if (row === undefined) return null;
+    if ("check" in condition) return condition.check(row, subject, this.world, clusterNow);
+    const faults = this.#reports.get(subject);
+    if (faults === undefined) return "unknown";
+    const summary = faults[condition.name];
+    return summary === undefined ? null : { summary, next: condition.next(subject), needsPerson: true };
+  }
+}

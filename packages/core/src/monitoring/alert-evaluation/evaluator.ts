@@ -1,0 +1,163 @@
+/**
+ * Judges all rules (docs/internals/monitoring/alerts.md). Every member runs one, so a new leader knows how long things have been wrong; only the
+ * leader's commands are submitted. `now` is monotonic, `clusterNow` is cluster time.
+ */
+import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
+import { JudgeAlerts } from "../alert/commands.ts";
+import { ruleOf, subjectOf } from "../alert/names.ts";
+import { alerts, firingAlerts, silences } from "../alert/state.ts";
+import type { MemberFaults } from "../alert-rule/member-faults.ts";
+import { alertRuleTable, listRules, type Conditions, type Rule } from "../alert-rule/rules.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { Command } from "../../kernel/command.ts";
+import type { Wakeup } from "../../kernel/controller.ts";
+import type { World } from "../../kernel/world.ts";
+import { members } from "../../cluster/member/state.ts";
+import { poolOf, pools } from "../../workloads/pool/state.ts";
+import type { SampleRound } from "../telemetry/measures.ts";
+import type { Shares } from "../threshold/events.ts";
+import { scopesOf } from "../threshold/scope.ts";
+import { scopedThresholds, sharesByScope } from "../threshold/state.ts";
+import { ConditionEvaluator, subjectNouns } from "./condition-evaluator.ts";
+import { SampleEvaluator } from "./sample-evaluator.ts";
+
+/** The nouns whose changes it needs. Settings are not among them: each round reads the thresholds. */
+export function watchedNouns(conditions: Conditions): readonly string[] {
+  const ofConditions = [...conditions.values()].flatMap((one) => [
+    ...subjectNouns(one),
+    ...Object.keys(("check" in one && one.wokenBy) || {}),
+  ]);
+  return [
+    ...new Set([
+      alerts.name,
+      silences.name,
+      alertRuleTable.name,
+      scopedThresholds.name,
+      agents.name,
+      pools.name,
+      ...ofConditions,
+    ]),
+  ];
+}
+
+export class AlertEvaluator {
+  readonly #world: World;
+  readonly #conditions: Conditions;
+  readonly #activeAgents = new Map<string, { readonly scopes: readonly string[]; readonly isReachable: boolean }>();
+  readonly #reports = new Map<string, MemberFaults>();
+  #evaluators = new Map<string, ConditionEvaluator | SampleEvaluator>();
+  #byScope: ReadonlyMap<string, Shares> = new Map();
+  /** Alerts may fire whose rule is off or gone. */
+  #mayHaveOrphans = false;
+
+  constructor(world: World, conditions: Conditions) {
+    [this.#world, this.#conditions] = [world, conditions];
+  }
+
+  /** Takes in the rows that changed. The first call must be a sweep. */
+  notice({ changed, sweep }: Pick<Wakeup, "changed" | "sweep">, now: number, clusterNow: number): void {
+    const things = Array.from(
+      changed,
+      (thing) => [thing.slice(0, thing.indexOf("/")), thing.slice(thing.indexOf("/") + 1)] as const,
+    );
+    const has = (table: { readonly name: string }): boolean => sweep || things.some(([noun]) => noun === table.name);
+    const idsOf = (table: { readonly name: string }) => things.flatMap(([noun, id]) => (noun === table.name ? id : []));
+    if (has(alertRuleTable)) this.#readRules(now);
+    if (has(scopedThresholds)) this.#byScope = sharesByScope(this.#world);
+    this.#readAgents(
+      has(pools) ? [...this.#activeAgents.keys(), ...Array.from(this.#world.all(agents), ({ id }) => id)] : idsOf(agents),
+    );
+    const rewritten = new Set(idsOf(alerts).map(ruleOf));
+    this.#mayHaveOrphans ||= [...rewritten].some((rule) => !this.#evaluators.has(rule));
+    const hasSilences = has(silences);
+    for (const [name, evaluator] of this.#evaluators) {
+      if (hasSilences || rewritten.has(name)) evaluator.readAlerts(now);
+      if (evaluator instanceof SampleEvaluator) continue;
+      if (sweep) evaluator.sweep(now);
+      else for (const [noun, id] of things) evaluator.changed(noun, id, now);
+      if (rewritten.has(name)) evaluator.checkFiring(now);
+      evaluator.check(now, clusterNow);
+    }
+  }
+
+  takeRound(round: SampleRound, now: number): void {
+    for (const evaluator of this.#evaluators.values())
+      if (evaluator instanceof SampleEvaluator) evaluator.take(round, this.#byScope, now);
+  }
+
+  /** What the members that answer say of themselves. Returns whether that is news. */
+  takeReports(reports: ReadonlyMap<string, MemberFaults>, now: number): boolean {
+    const names = [...new Set([...this.#reports.keys(), ...reports.keys()])].filter(
+      (name) => !isSameJson(this.#reports.get(name), reports.get(name)),
+    );
+    this.#reports.clear();
+    for (const [name, faults] of reports) this.#reports.set(name, faults);
+    for (const evaluator of this.#evaluators.values())
+      for (const name of evaluator instanceof ConditionEvaluator && evaluator.noun === members.name ? names : [])
+        evaluator.changed(members.name, name, now);
+    return names.length > 0;
+  }
+
+  /** What the leader should write, one command for each rule at most. They are given again until the rows show them. */
+  commands(now: number): readonly Command[] {
+    const commands = [...this.#evaluators.values()].flatMap((evaluator) => {
+      const command = evaluator.dueAt <= now ? evaluator.review(now) : null;
+      if (command !== null) evaluator.dueAt = now;
+      return command ?? [];
+    });
+    return [...commands, ...this.#orphans()];
+  }
+
+  /** When the next pass is needed, if nothing changes. */
+  dueAt(isLeading: boolean): number {
+    const times = [...this.#evaluators.values()].flatMap((evaluator) => [
+      isLeading ? evaluator.dueAt : Infinity,
+      evaluator instanceof ConditionEvaluator ? evaluator.checkAt : Infinity,
+    ]);
+    return Math.min(...times);
+  }
+
+  #readRules(now: number): void {
+    const rules = listRules(this.#world, this.#conditions).filter(({ enabled }) => enabled);
+    this.#evaluators = new Map(
+      rules.flatMap((rule) => {
+        const known = this.#evaluators.get(rule.name);
+        const evaluator = known !== undefined && isSameJson(known.rule, rule) ? known : this.#createEvaluator(rule, now);
+        return evaluator === null ? [] : [[rule.name, evaluator]];
+      }),
+    );
+    this.#mayHaveOrphans = true;
+  }
+
+  #createEvaluator(rule: Rule, now: number): ConditionEvaluator | SampleEvaluator | null {
+    if (rule.kind !== "condition") return new SampleEvaluator(rule, this.#world, now, this.#activeAgents);
+    const condition = this.#conditions.get(rule.condition ?? "");
+    if (condition === undefined) return null;
+    const evaluator = new ConditionEvaluator(rule, this.#world, now, condition, this.#reports);
+    evaluator.sweep(now);
+    return evaluator;
+  }
+
+  #readAgents(names: readonly string[]): void {
+    const sampling = [...this.#evaluators.values()].filter((evaluator) => evaluator instanceof SampleEvaluator);
+    for (const name of new Set(names)) {
+      const row = this.#world.get(agents, name)?.row;
+      if (row === undefined || agentLifecycle(row) !== "active") this.#activeAgents.delete(name);
+      else {
+        const scopes = scopesOf({ ...row.profile, name, pool: poolOf(this.#world, row.profile) });
+        this.#activeAgents.set(name, { scopes, isReachable: row.contact === "reachable" });
+      }
+      for (const evaluator of sampling) evaluator.changed(name);
+    }
+  }
+
+  #orphans(): readonly Command[] {
+    const orphans = this.#mayHaveOrphans ? firingAlerts(this.#world).filter(({ id }) => !this.#evaluators.has(ruleOf(id))) : [];
+    this.#mayHaveOrphans = orphans.length > 0;
+    return Array.from(
+      Map.groupBy(orphans, ({ id }) => ruleOf(id)),
+      ([rule, all]) =>
+        JudgeAlerts.of(rule, { noun: "", firing: [], resolved: all.map(({ id }) => ({ subject: subjectOf(id), why: "rule" })) }),
+    );
+  }
+}

@@ -1,0 +1,181 @@
+/** One rule's subjects that are not well or have an alert, and what the log should say of them. Times are monotonic. */
+import { JudgeAlerts, type Firing } from "../alert/commands.ts";
+import { subjectsMax, type Resolution, type Statement } from "../alert/events.ts";
+import { flapHoldMs } from "../alert/flapping.ts";
+import { alertId, matches, overflowSubject, overflowSummary, separateMax, subjectOf } from "../alert/names.ts";
+import { alerts, isCovered, silencePatterns, statementOf, type AlertRow } from "../alert/state.ts";
+import type { Rule } from "../alert-rule/rules.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { Command } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { rankSeverity, statementFrom, Streaks, type Breach, type Rank } from "./streaks.ts";
+
+/** The least time between two changes of an overflow or of a next step, and of a sentence alone. */
+export const rewriteMs = { step: 60_000, summary: 600_000 };
+
+interface Logged {
+  readonly row: AlertRow;
+  readonly version: number;
+  readonly changedAt: number;
+}
+
+/** What one review has found. */
+interface Findings {
+  readonly raised: Firing[];
+  readonly changed: Firing[];
+  readonly resolved: { subject: string; why: Resolution }[];
+  /** The overflow's subjects that stay, with their levels. */
+  readonly shared: Map<string, Rank>;
+}
+
+export abstract class RuleEvaluator {
+  readonly rule: Rule;
+  protected readonly world: World;
+  protected readonly streaks = new Map<string, Streaks>();
+  /** When the next review is needed. */
+  dueAt = -Infinity;
+  #logged = new Map<string, Logged>();
+  #shared = new Set<string>();
+
+  /** Of its subjects. */
+  abstract readonly noun: string;
+  /** Its evidence holds until something else is seen. Otherwise it is a sample, and holds for its moment only. */
+  protected abstract readonly isLasting: boolean;
+  protected abstract isGone(subject: string): boolean;
+
+  constructor(rule: Rule, world: World, now: number) {
+    [this.rule, this.world] = [rule, world];
+    this.readAlerts(now);
+  }
+
+  /** After its alerts have changed. */
+  readAlerts(now: number): void {
+    const before = this.#logged;
+    this.#logged = new Map(
+      this.world.by(alerts, "firing", this.rule.name).map(({ id, row, version }) => {
+        const known = before.get(subjectOf(id));
+        return [subjectOf(id), { row, version, changedAt: known?.version === version ? known.changedAt : now }];
+      }),
+    );
+    this.#shared = new Set(this.#logged.get(overflowSubject)?.row.subjects);
+    this.dueAt = -Infinity;
+  }
+
+  protected covers(subject: string): boolean {
+    return this.rule.subjects === undefined || matches(this.rule.subjects, subject);
+  }
+
+  protected firingSubjects(): readonly string[] {
+    return [...this.#logged.keys(), ...this.#shared].filter((subject) => subject !== overflowSubject);
+  }
+
+  protected loggedLevel(subject: string): Rank {
+    return rankSeverity(this.#alertOf(subject)?.row.severity);
+  }
+
+  /** `breach` is null for one that is well. */
+  protected see(subject: string, breach: Breach | null, now: number): void {
+    if (breach === null && this.loggedLevel(subject) === 0) return void this.streaks.delete(subject);
+    const streaks = this.streaks.get(subject) ?? new Streaks(now);
+    this.streaks.set(subject, streaks);
+    streaks.see(breach, now);
+    this.dueAt = -Infinity;
+  }
+
+  /** Whether it must be checked again before anything is said of it. */
+  protected isUnchecked(_subject: string): boolean {
+    return false;
+  }
+
+  /** Null: the log is as it should be. */
+  review(now: number): Command | null {
+    this.dueAt = Infinity;
+    const findings: Findings = { raised: [], changed: [], resolved: [], shared: new Map() };
+    for (const subject of new Set([...this.firingSubjects(), ...this.streaks.keys()]))
+      this.#reviewSubject(subject, findings, now);
+    const { changed, resolved } = findings;
+    const room = separateMax - (this.#logged.size - Number(this.#logged.has(overflowSubject)) - resolved.length);
+    const raised = findings.raised.toSorted(
+      (a, b) => rankSeverity(b.severity) - rankSeverity(a.severity) || (a.subject < b.subject ? -1 : 1),
+    );
+    this.#reviewOverflow(this.#withoutSilenced(raised.splice(Math.max(0, room))), findings, now);
+    const firing = [...raised, ...changed];
+    return firing.length + resolved.length === 0 ? null : JudgeAlerts.of(this.rule.name, { noun: this.noun, firing, resolved });
+  }
+
+  #alertOf(subject: string): Logged | undefined {
+    return this.#logged.get(this.#shared.has(subject) ? overflowSubject : subject);
+  }
+
+  #reviewSubject(subject: string, findings: Findings, now: number): void {
+    const logged = this.#alertOf(subject);
+    const [current, isShared] = [rankSeverity(logged?.row.severity), this.#shared.has(subject)];
+    const isGone = !this.covers(subject) || this.isGone(subject);
+    if (isGone) this.streaks.delete(subject);
+    const streaks = this.isUnchecked(subject) ? undefined : this.streaks.get(subject);
+    const breach = streaks?.breach ?? null;
+    const level = isGone ? 0 : this.#rankAfter(current, streaks, logged, now);
+    if (level === 0) {
+      if (logged !== undefined && !isShared) findings.resolved.push({ subject, why: isGone ? "gone" : "well" });
+      if (logged === undefined && streaks?.breach === null) this.streaks.delete(subject);
+    } else if (isShared) findings.shared.set(subject, level);
+    else if (breach !== null && (level !== current || (this.isLasting && breach.level === level))) {
+      const statement = statementAt(breach, level);
+      if (logged === undefined) findings.raised.push({ subject, ...statement });
+      else if (level !== current || this.#mayRewrite(logged, statement, now)) findings.changed.push({ subject, ...statement });
+    }
+  }
+
+  #rankAfter(current: Rank, streaks: Streaks | undefined, logged: Logged | undefined, now: number): Rank {
+    if (streaks === undefined) return current;
+    const clearMs = Math.max(this.rule.clearMs, logged === undefined ? 0 : flapHoldMs(logged.row));
+    const { level, dueAt } = streaks.next(current, this.isLasting ? now : streaks.seenAt, this.rule.forMs, clearMs);
+    if (this.isLasting) this.dueAt = Math.min(this.dueAt, dueAt);
+    return level;
+  }
+
+  #mayRewrite({ row, changedAt }: Logged, statement: Statement, now: number): boolean {
+    const before = statementOf(row);
+    if (isSameJson(before, statement)) return false;
+    const isStep = !isSameJson({ ...before, summary: "" }, { ...statement, summary: "" });
+    return this.#isPast(changedAt + (isStep ? rewriteMs.step : rewriteMs.summary), now);
+  }
+
+  #isPast(at: number, now: number): boolean {
+    if (at > now) this.dueAt = Math.min(this.dueAt, at);
+    return at <= now;
+  }
+
+  /** They would make the overflow page. They join it when their silence ends. */
+  #withoutSilenced(added: readonly Firing[]): readonly Firing[] {
+    const patterns = added.length === 0 ? [] : silencePatterns(this.world);
+    const isSilenced = (subject: string): boolean => isCovered(patterns, alertId(this.rule.name, subject));
+    return isSilenced(overflowSubject) ? added : added.filter(({ subject }) => !isSilenced(subject));
+  }
+
+  #reviewOverflow(added: readonly Firing[], { shared, changed, resolved }: Findings, now: number): void {
+    const logged = this.#logged.get(overflowSubject);
+    const subjects = [...shared.keys(), ...added.map(({ subject }) => subject)].slice(0, subjectsMax).toSorted();
+    if (subjects.length === 0) return void (logged === undefined || resolved.push({ subject: overflowSubject, why: "well" }));
+    const isCritical = added[0]?.severity === "critical" || [...shared.values()].includes(2);
+    const severity = isCritical ? "critical" : "warning";
+    if (logged !== undefined) {
+      const isSame = severity === logged.row.severity && isSameJson(subjects, logged.row.subjects);
+      if (isSame || !this.#isPast(logged.changedAt + rewriteMs.step, now)) return;
+    }
+    changed.push({
+      subject: overflowSubject,
+      subjects,
+      severity,
+      summary: overflowSummary(this.rule.name, subjects),
+      next: { when: "to see them all", command: `aether alerts show ${this.rule.name}:${overflowSubject}` },
+      needsPerson: added.some(({ needsPerson }) => needsPerson) || logged?.row.needsPerson === true,
+      action: null,
+    });
+  }
+}
+
+function statementAt({ finding }: Breach, level: Rank): Statement {
+  const severity = level === 2 ? "critical" : "warning";
+  return statementFrom(finding(severity), severity);
+}

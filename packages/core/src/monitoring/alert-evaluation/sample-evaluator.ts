@@ -1,0 +1,118 @@
+/** Judges a rule about telemetry, round by round. */
+import { usesThresholds, type Rule } from "../alert-rule/rules.ts";
+import { absenceText, breachText } from "../alert-rule/wording.ts";
+import type { Severity } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { effectiveThreshold } from "../../cluster/setting/decide.ts";
+import type { NodeSample, SampleRound } from "../telemetry/measures.ts";
+import type { Shares } from "../threshold/events.ts";
+import { shareIn } from "../threshold/state.ts";
+import { RuleEvaluator } from "./rule-evaluator.ts";
+import type { Breach } from "./streaks.ts";
+
+/** The active agents by name. */
+export type ActiveAgents = ReadonlyMap<string, { readonly scopes: readonly string[]; readonly isReachable: boolean }>;
+
+type Limits = Readonly<Record<Severity, number | null>>;
+
+/** An older sample is none, and a longer gap between two ends a streak. */
+export const staleMs = 60_000;
+/** Of a node, for a rate. */
+const pointsMax = 10;
+
+function nextFor(node: string, measure = "") {
+  if (/^(cpu|load)/.test(measure)) return { when: "to see what uses it", command: `aether top --node ${node}` };
+  if (/^(memory|swap)/.test(measure)) return { when: "to see what uses it", command: `aether top --node ${node} --sort memory` };
+  return { when: "to see its load", command: `aether node top ${node}` };
+}
+
+export class SampleEvaluator extends RuleEvaluator {
+  readonly noun = "agent";
+  protected readonly isLasting = false;
+  readonly #activeAgents: ActiveAgents;
+  /** Times and values in turn, the oldest first. */
+  readonly #points = new Map<string, number[]>();
+
+  constructor(rule: Rule, world: World, now: number, fleet: ActiveAgents) {
+    super(rule, world, now);
+    this.#activeAgents = fleet;
+  }
+
+  /** After an agent's row has changed. */
+  changed(node: string): void {
+    if (!this.isGone(node)) return;
+    this.#points.delete(node);
+    if (this.streaks.has(node) || this.loggedLevel(node) > 0) this.dueAt = -Infinity;
+  }
+
+  take({ samples, complete }: SampleRound, byScope: ReadonlyMap<string, Shares>, now: number): void {
+    const limitsOf = this.#limits(byScope);
+    for (const [node, { scopes, isReachable }] of this.#activeAgents) {
+      if (!this.covers(node) || this.isGone(node)) continue;
+      const found = samples.get(node);
+      const sample = found !== undefined && found.ageMs <= staleMs ? found : undefined;
+      const seen =
+        this.rule.kind === "absent"
+          ? this.#absence(node, sample, isReachable && (complete || found !== undefined))
+          : this.#breach(node, this.#valueOf(node, sample, now), limitsOf(scopes));
+      if (seen === "unknown") continue;
+      if (now - (this.streaks.get(node)?.seenAt ?? now) > staleMs) this.streaks.delete(node);
+      this.see(node, seen, now);
+    }
+  }
+
+  protected isGone(node: string): boolean {
+    const [scopes, { scope }] = [this.#activeAgents.get(node)?.scopes, this.rule];
+    return scopes === undefined || (scope !== undefined && !scopes.includes(scope));
+  }
+
+  #limits(byScope: ReadonlyMap<string, Shares>): (scopes: readonly string[]) => Limits {
+    const { name, warning = null, critical = null } = this.rule;
+    const own = { warning, critical };
+    if (!usesThresholds(name)) return () => own;
+    const [warningOf, criticalOf] = [`${name}_warning`, `${name}_critical`].map((key) => {
+      const ofAll = effectiveThreshold(this.world, key);
+      // 0.55 × 100 is a little more than 55.
+      return (scopes: readonly string[]) => Math.round((shareIn(byScope, scopes, key)?.share ?? ofAll) * 1e8) / 1e6;
+    });
+    return (scopes) => ({ warning: warningOf?.(scopes) ?? null, critical: criticalOf?.(scopes) ?? null });
+  }
+
+  #absence(node: string, sample: NodeSample | undefined, isExpected: boolean): Breach | "unknown" | null {
+    const { measure, severity } = this.rule;
+    if (sample !== undefined && (measure === undefined || sample.measures[measure] !== null)) return null;
+    if (!isExpected) return "unknown";
+    const next = { when: "to see why", command: `aether node logs ${node}` };
+    return { level: severity === "critical" ? 2 : 1, finding: () => ({ summary: absenceText(this.rule, node), next }) };
+  }
+
+  /** An alert that fires holds until the value has come back through the band. */
+  #breach(node: string, value: number | null, limits: Limits): Breach | "unknown" | null {
+    if (value === null) return "unknown";
+    const [{ kind, band = 0 }, logged] = [this.rule, this.loggedLevel(node)];
+    // Nothing would come back through a band that reaches zero.
+    const bandOf = (limit: number): number => (kind !== "below" && limit > 0 && band >= limit ? limit / 2 : band);
+    const reaches = (limit: number | null, level: number): boolean =>
+      limit !== null && (kind === "below" ? limit - value : value - limit) >= (logged >= level ? -bandOf(limit) : 0);
+    const level = reaches(limits.critical, 2) ? 2 : reaches(limits.warning, 1) ? 1 : 0;
+    if (level === 0) return null;
+    const finding = (severity: Severity) => ({
+      summary: breachText(this.rule, node, value, limits[severity] ?? limits.critical ?? value),
+      next: nextFor(node, this.rule.kind === "absent" ? undefined : this.rule.measure),
+    });
+    return { level, finding };
+  }
+
+  /** For a rate: the change over the rule's time, unknown until so much has been seen. */
+  #valueOf(node: string, sample: NodeSample | undefined, now: number): number | null {
+    const { kind, measure = "cpu", overMs = 0 } = this.rule;
+    const value = sample?.measures[measure] ?? null;
+    if (value === null || kind === "above" || kind === "below") return value;
+    const points = this.#points.get(node) ?? [];
+    this.#points.set(node, points);
+    if (now - (points.at(-2) ?? -Infinity) >= overMs / pointsMax) points.push(now, value);
+    while (now - (points[2] ?? now) >= overMs || now - (points[0] ?? now) > 2 * overMs + staleMs) points.splice(0, 2);
+    const [then = now, before = value] = points;
+    return now - then < overMs ? null : ((kind === "rises" ? value - before : before - value) * overMs) / (now - then);
+  }
+}

@@ -1,0 +1,102 @@
+/** What a receiver has not been told. It follows from the rows alone, so every leader finds the same. */
+import { alertId, overflowSummary, ruleOf, subjectOf } from "../alert/names.ts";
+import { alerts, episodesOf, isCovered, type Alert, type Episode } from "../alert/state.ts";
+import type { Severity } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Group } from "./events.ts";
+import type { ReceiverRow } from "./state.ts";
+
+/** How one alert stands with a receiver. `open`: it fires, and there is nothing to say. */
+export type DeliveryStatus =
+  | { readonly is: "firing"; readonly at: number }
+  | { readonly is: "resolved"; readonly at: number; readonly episode: Episode }
+  | { readonly is: "unanswered" | "open" };
+
+/** Of an overflow, a receiver wants the subjects that its patterns name; it is resolved when the last has left. Null: it wants none of it. */
+function wantedPart({ spec: { only } }: ReceiverRow, alert: Alert): Alert | null {
+  if (only.length === 0 || isCovered(only, alert.id)) return alert;
+  const [rule, { row }] = [ruleOf(alert.id), alert];
+  const wanted = (all: readonly string[]) => all.filter((subject) => isCovered(only, alertId(rule, subject)));
+  const moves = row.moves.map((move) => ({ ...move, added: wanted(move.added), removed: wanted(move.removed) }));
+  const staying = wanted(row.subjects);
+  const left = staying.length === 0 ? moves.findLast(({ removed }) => removed.length > 0) : undefined;
+  const subjects = left?.removed ?? staying;
+  const resolved = left === undefined ? row.resolved : { index: left.index, at: left.at, why: "well" as const };
+  return subjects.length === 0
+    ? null
+    : { ...alert, row: { ...row, subjects, moves, resolved, summary: overflowSummary(rule, subjects) } };
+}
+
+/** Null: it is nothing to this receiver. */
+export function deliveryStatus(receiver: ReceiverRow, alert: Alert): DeliveryStatus | null {
+  const part = wantedPart(receiver, alert);
+  return part && partDeliveryStatus(receiver, part);
+}
+
+function partDeliveryStatus({ spec, created, delivered }: ReceiverRow, { row }: Alert): DeliveryStatus | null {
+  const reaches = (severity: Severity | null): boolean => severity === "critical" || severity === spec.severity;
+  const toldUpTo = delivered?.index ?? 0;
+  if (row.resolved === null && reaches(row.audible)) {
+    if (row.silenced) return { is: "open" };
+    const untold = [row.news, ...row.moves.filter(({ added }) => added.length > 0)].filter(({ index }) => index > toldUpTo);
+    const news = untold.find(({ severity }) => reaches(severity));
+    if (news !== undefined) return { is: "firing", at: news.at };
+    return { is: row.acknowledged === null && reaches(row.severity) ? "unanswered" : "open" };
+  }
+  // It may fire again by now, silenced or below what this receiver wants.
+  const episode = episodesOf(row).findLast(
+    ({ audible, resolved }) => reaches(audible) && (resolved?.index ?? 0) > Math.max(toldUpTo, created),
+  );
+  return episode?.resolved == null ? null : { is: "resolved", at: episode.resolved.at, episode };
+}
+
+/** Of each part of a group. With many groups it lists one alert, which bounds a message. */
+const [subjectsListed, alertsListed, groupsInFull] = [20, 3, 8];
+
+/** The groups of its next message, the critical ones first. None while it has no news, unless a reminder is due. */
+export function groupsFor(world: World, receiver: ReceiverRow, isReminderDue: boolean): readonly Group[] {
+  const statuses = [...world.all(alerts)]
+    .flatMap((alert) => wantedPart(receiver, alert) ?? [])
+    .flatMap((alert) => {
+      const standing = partDeliveryStatus(receiver, alert);
+      return standing === null ? [] : { alert, standing };
+    })
+    .toSorted((a, b) => order(a.alert, b.alert));
+  if (!isReminderDue && !statuses.some(({ standing }) => "at" in standing)) return [];
+  const byRule = [...Map.groupBy(statuses, ({ alert }) => ruleOf(alert.id))].filter(([, all]) =>
+    all.some(({ standing }) => standing.is !== "open"),
+  );
+  return byRule.map(([rule, all]) => buildGroup(rule, all, byRule.length > groupsInFull ? 1 : alertsListed));
+}
+
+const order = (a: Alert, b: Alert): number =>
+  Number(b.row.severity === "critical") - Number(a.row.severity === "critical") ||
+  a.row.subjects.length - b.row.subjects.length ||
+  (a.id < b.id ? -1 : 1);
+
+const subjectsOf = ({ id, row }: Alert): readonly string[] => (row.subjects.length > 0 ? row.subjects : [subjectOf(id)]);
+
+function buildGroup(rule: string, all: readonly { alert: Alert; standing: DeliveryStatus }[], listed: number): Group {
+  const part = <T>(is: DeliveryStatus["is"], show: (alert: Alert, status: DeliveryStatus) => T) => {
+    const found = all.filter(({ standing }) => standing.is === is);
+    const subjects = found.flatMap(({ alert }) => subjectsOf(alert));
+    return {
+      count: subjects.length,
+      subjects: subjects.slice(0, listed === 1 ? alertsListed : subjectsListed),
+      alerts: found.slice(0, listed).map(({ alert, standing }) => show(alert, standing)),
+    };
+  };
+  const firing = ({ id, row: { summary, since, severity, next } }: Alert) => ({ id, summary, since, severity, next });
+  const open = all.filter(({ standing }) => standing.is !== "resolved");
+  return {
+    rule,
+    severity: (open.length > 0 ? open : all).some(({ alert }) => alert.row.severity === "critical") ? "critical" : "warning",
+    open: open.reduce((sum, { alert }) => sum + subjectsOf(alert).length, 0),
+    firing: part("firing", firing),
+    unanswered: part("unanswered", firing),
+    resolved: part("resolved", ({ id, row }, status) => {
+      const { summary, since, resolved } = status.is === "resolved" ? status.episode : row;
+      return { id, summary, since, until: resolved?.at ?? since };
+    }),
+  };
+}

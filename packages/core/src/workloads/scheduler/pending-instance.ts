@@ -1,0 +1,164 @@
+/** An instance that needs a node, and what stands in the way of its auction. */
+import { agents } from "../../cluster/agent/state.ts";
+import { backoffMs } from "../../kernel/backoff.ts";
+import type { Reason } from "../auction/reasons.ts";
+import { unprovenText } from "../placement/fence-progress.ts";
+import type { World } from "../../kernel/world.ts";
+import { isTiedByData } from "../placement/decide.ts";
+import type { Placement, PlacementRow } from "../placement/state.ts";
+import { restoreOf } from "../../storage/job/state.ts";
+import { volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
+import { isSingleton } from "../spec/lease.ts";
+import { isShared, stemsOf, storageKey, volumeIdOf } from "../spec/storage.ts";
+import type { Constraints, WorkloadSpec } from "../spec/spec.ts";
+import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
+import { findHomeNode, isProvenFor } from "./home.ts";
+import { isExclusive, type Instance, type Workload } from "./instances.ts";
+import { isResponding, replicaAdvice } from "./volume-failover.ts";
+import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
+import { claimObstacle } from "./volume-claims.ts";
+
+export interface PendingInstance {
+  readonly slot: string;
+  readonly serial: number;
+  /** The only node that can take it: a daemon's, that of its volumes, or its home. */
+  readonly node: string | undefined;
+  /** Besides those of its template. */
+  readonly needs: readonly string[];
+  readonly avoid: readonly string[];
+  /** The placement that it takes over from. */
+  readonly replaces: Placement | undefined;
+  readonly refusals: number;
+}
+
+/** `until`: when it ends by itself. */
+export type Obstacle = Reason & { readonly until?: number };
+
+const avoidedMs = 30_000;
+const foreignMs = 2_000;
+const refusalsAtOnce = 3;
+const [refusedMs, refusedMsMax] = [5_000, 900_000];
+/** An agent names only so many. */
+const straysMax = 100;
+
+/** Null: a node in contact is stopping the placement before, and its receipt will follow. */
+export function findPendingInstance(
+  world: World,
+  { id, row: { spec, run, revision } }: Workload,
+  instance: Instance,
+  now: number,
+): PendingInstance | Obstacle | null {
+  const { slot, placements, active } = instance;
+  const name = `${id}.${slot}`;
+  const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(spec)))?.row;
+  if (holder?.stay === true && placementPresence(world, holder) === "lost") return awayFromHome(name, holder.node, "contact");
+  if (holder !== undefined) return placementPresence(world, holder) === "present" ? null : heldBy(world, name, holder);
+  const [last] = placements;
+  if (last?.row.ended === null && last.row.stop !== null && placementPresence(world, last.row) === "present") return null;
+  const stray = isSingleton(spec) ? strayNode(world, name, spec.template.stay) : undefined;
+  if (stray !== undefined) return { reason: "stray", detail: unprovenText(world, name, stray) };
+
+  const stems = spec.template.volumes.length === 0 ? [] : stemsOf(id, slot, spec.template.volumes);
+  const [restore] = stems.flatMap((stem) => restoreOf(world, stem) ?? []);
+  if (restore !== undefined) return { reason: "volume", detail: `${restore.row.volume} is being restored by job ${restore.id}` };
+
+  // A move that fails is repeated as slowly as a refusal.
+  const isRefusal = (row: PlacementRow): boolean =>
+    row.run === run && row.revision === revision && (row.ended === "refused" || (row.retired && active.length > 0));
+  const refusals = last !== undefined && isRefusal(last.row) ? (last.row.refusals ?? 0) + 1 : 0;
+  const until = (last?.row.since ?? 0) + backoffMs(refusedMs, refusals - refusalsAtOnce, refusedMsMax);
+  if (refusals >= refusalsAtOnce && now < until)
+    return {
+      reason: "refused",
+      detail: `${refusals} times in a row, last by ${last?.row.node}: ${last?.row.report?.state.message}`,
+      until,
+    };
+
+  const data = volumesOf(world, id, slot, spec.template.volumes);
+  const node =
+    spec.type === "daemon"
+      ? slot
+      : (data.find(({ row }) => !isShared(row.driver))?.row.node ?? findHomeNode(world, spec, placements));
+  const needs: string[] = [];
+  for (const entry of spec.template.volumes) {
+    const volume = world.get(volumes, volumeIdOf(id, slot, entry));
+    const detail =
+      claimObstacle(world, { workload: id, slot, spec }, entry) ??
+      (volume === undefined ? null : volumeObstacle(world, volume, spec, node, now));
+    // A change of another workload's volume does not wake this one.
+    const isForeign = (entry.from ?? volume?.row.workload ?? id) !== id;
+    if (detail !== null) return { reason: "volume", detail, ...(isForeign && { until: now + foreignMs }) };
+    if (volume?.row.used === true) needs.push(`volume:${storageKey(entry)}:${volume.id}`);
+  }
+  const away = spec.template.stay === true && node !== undefined ? homeObstacle(world, name, node, spec.constraints) : null;
+  if (away !== null) return away;
+  const isAvoided = ({ row }: Placement): boolean =>
+    row.ended === null ? row.moving : (row.moving || isRefusal(row)) && now < row.since + avoidedMs;
+  return {
+    slot,
+    serial: (last?.row.serial ?? 0) + 1,
+    node,
+    needs,
+    avoid: node === undefined ? placements.filter(isAvoided).map(({ row }) => row.node) : [],
+    replaces: active[0],
+    refusals,
+  };
+}
+
+function heldBy(world: World, instance: string, holder: PlacementRow): Obstacle {
+  const { node, incarnation } = holder;
+  return findCandidate(world, node)?.incarnation === incarnation && isTiedByData(world, holder)
+    ? { reason: "volume", detail: `${node} cannot be reached, and has the only copy of the data of ${instance}` }
+    : { reason: "lost", detail: unprovenText(world, instance, node, incarnation) };
+}
+
+function volumeObstacle(
+  world: World,
+  volume: Volume,
+  spec: WorkloadSpec,
+  pinned: string | undefined,
+  now: number,
+): string | null {
+  const { id } = volume;
+  const { node, driver, promotion, replica } = volume.row;
+  if (isShared(driver)) return null;
+  const rival = findRival(world, volume);
+  if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
+  if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
+  const candidate = findCandidate(world, node);
+  const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
+  if (why === null && node === pinned) return null;
+  const advice = isResponding(world, node) ? "" : replicaAdvice(world, volume, now);
+  return `${id} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
+}
+
+const volumeNodeText: Readonly<Record<string, string>> = {
+  gone: "is no node any more",
+  duty: "is not on duty",
+  contact: "cannot be reached",
+  apart: "does not hold its other volumes",
+};
+
+function homeObstacle(world: World, instance: string, node: string, constraints: Constraints): Obstacle | null {
+  const candidate = findCandidate(world, node);
+  const why = candidate === undefined ? "contact" : ineligibility(candidate, constraints);
+  return why === null ? null : awayFromHome(instance, node, why);
+}
+
+function awayFromHome(instance: string, node: string, why: string): Obstacle {
+  const texts: Readonly<Record<string, string>> = {
+    contact: `cannot be reached. To give that node up: aether node shutdown ${node} --force --reason TEXT`,
+    duty: `is not on duty. To go on: aether node undrain ${node}`,
+  };
+  const text = texts[why] ?? "does not match. To move it, name other nodes in [constraints]";
+  return { reason: "stay", detail: `${instance} stays on ${node}, which ${text}` };
+}
+
+/** After a recovery a node may run a placement of which the cluster has no row. */
+const strayNode = (world: World, instance: string, stay: true | undefined): string | undefined =>
+  world.by(agents, "has", "strays").find(({ id, row }) => {
+    // With the row, the choice is lost whether it runs on. An older agent stops it.
+    if (isProvenFor(world, id, row.incarnation, (row.report?.state.level ?? 0) >= 6 || stay)) return false;
+    const strays = row.report?.state.strays ?? [];
+    return strays.length >= straysMax || strays.some((thing) => thing.startsWith(`placement/${instance}.`));
+  })?.id;

@@ -1,0 +1,63 @@
+/** How an agent reboots its box, and whether it may. */
+import { readFileSync } from "node:fs";
+import { runToEnd } from "../../../host/run-to-end.ts";
+
+export interface HostControl {
+  /** Why this agent takes no such order; null if it does. */
+  readonly refusal: string | null;
+  /** Resolves when the system has accepted it. `installer`: the next boot is the installer's. */
+  reboot(into: "system" | "installer"): Promise<void>;
+}
+
+export interface ProcessFacts {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly parent: number;
+  /** The text of /proc/self/cgroup. */
+  readonly cgroups: string;
+}
+
+const runMs = 60_000;
+
+export function ownFacts(): ProcessFacts {
+  const facts = { env: process.env, parent: process.ppid };
+  try {
+    return { ...facts, cgroups: readFileSync("/proc/self/cgroup", "utf8") };
+  } catch {
+    return { ...facts, cgroups: "" };
+  }
+}
+
+/**
+ * Only the main process of Aether's own system unit owns its box. A further agent, `aether-agent-NAME`, shares it with others.
+ * Children of the unit lack the parent, and workloads lack the variable.
+ */
+export const ownsHost = ({ env, parent, cgroups }: ProcessFacts): boolean =>
+  parent === 1 &&
+  (env["INVOCATION_ID"] ?? "") !== "" &&
+  /:\/system\.slice\/(?:aether-agent|aetherd)\.service(?:\/|$)/m.test(cgroups);
+
+/** `setting` is AETHER_REBOOT. A program takes the place of both `systemctl reboot` and `chooseInstaller`. */
+export function hostControl(setting: string, facts: ProcessFacts, chooseInstaller: () => Promise<unknown>): HostControl {
+  if (setting.startsWith("/")) return { refusal: null, reboot: (into) => run(setting, into) };
+  if (setting === "auto" && ownsHost(facts))
+    return {
+      refusal: null,
+      async reboot(into) {
+        if (into === "installer") await chooseInstaller();
+        await run("systemctl", "reboot");
+      },
+    };
+  const refusal =
+    setting === "auto"
+      ? "its agent does not own the box: it was not started by the systemd unit aether-agent"
+      : "its agent has AETHER_REBOOT=off";
+  return { refusal, reboot: () => Promise.reject(new Error(refusal)) };
+}
+
+async function run(program: string, word: string): Promise<void> {
+  const { error, stderr } = await runToEnd(program, [word], { timeout: runMs, killSignal: "SIGKILL" });
+  // The shutdown that it has begun may end it.
+  if (error === null || error.signal === "SIGTERM") return;
+  const cause = error.killed === true ? `no answer within ${runMs / 1_000} s` : stderr.trim() || `code ${error.code}`;
+  throw new Error(`${program} ${word} failed: ${cause.slice(0, 300)}`);
+}

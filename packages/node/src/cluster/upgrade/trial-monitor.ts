@@ -1,0 +1,81 @@
+/** Judges a member on trial from outside, by routes that every release has. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { StateDigest } from "@aether/store/internal/types";
+import type { PeerHttp } from "../member/peer-http.ts";
+import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
+import { whyNeeded } from "./spare.ts";
+
+export type Verdict = { readonly v: "passed" } | { readonly v: "open" | "differs"; readonly why: string };
+
+const askMs = 2_000;
+/** It answers reads for so long before it is believed. */
+const steadyMs = 2_000;
+
+export class TrialMonitor {
+  readonly #http: PeerHttp;
+  readonly #clusterId: string;
+  readonly #address: string;
+  readonly #now: () => number;
+  /** By index. Under load two members are seldom asked at the same one, so all that was seen is kept; the trial's time bounds it. */
+  readonly #digests = { own: new Map<number, string>(), others: new Map<number, Set<string>>() };
+  #lastOwn: PeerStatus | undefined;
+  #servingSince: number | null = null;
+  /** Digests up to here may be the old release's own work. */
+  #firstIndex: number | null = null;
+
+  constructor(http: PeerHttp, clusterId: string, address: string, now: () => number) {
+    this.#http = http;
+    this.#clusterId = clusterId;
+    this.#address = address;
+    this.#now = now;
+  }
+
+  async look(): Promise<Verdict> {
+    const read = await this.#http.ask("GET", this.#address, apiPaths.cluster.get, askMs);
+    const seen = read.ok && read.status === 200 ? await this.#gather() : null;
+    if (seen === null) {
+      this.#servingSince = null;
+      const said = read.ok ? (read.body as { readonly message?: string } | null)?.message : read.why;
+      return { v: "open", why: `it answers no reads (${said ?? "no peer status"})` };
+    }
+    this.#servingSince ??= this.#now();
+    const first = (this.#firstIndex ??= seen.own.applied);
+    const [own = [], ...others] = await Promise.all([this.#address, ...seen.addresses].map((address) => this.#digestAt(address)));
+    const kept = this.#digests;
+    for (const { index, digest } of [...own, ...seen.own.checkpoints]) kept.own.set(index, digest);
+    for (const { index, digest } of [...others.flat(), ...seen.others.flatMap((one) => one.checkpoints)])
+      kept.others.set(index, (kept.others.get(index) ?? new Set<string>()).add(digest));
+    const common = [...kept.own.keys()].filter((index) => index >= first && kept.others.has(index));
+    const split = common.find((index) => kept.others.get(index)?.has(kept.own.get(index) ?? "") !== true);
+    if (split !== undefined) return { v: "differs", why: `its state differs from the other members' at index ${split}` };
+    if (common.length === 0 && seen.own.voters.some((id) => id !== seen.own.member))
+      return { v: "open", why: "its state could not be compared with another member's" };
+    return this.#now() - this.#servingSince >= steadyMs
+      ? { v: "passed" }
+      : { v: "open", why: "it has only just begun to answer" };
+  }
+
+  async canBeSpared(): Promise<boolean> {
+    // One that does not answer in time may still be what holds the quorum.
+    const seen = await this.#gather(this.#lastOwn);
+    return seen !== null && whyNeeded(seen.own, seen.others) === null;
+  }
+
+  async #gather(
+    otherwise?: PeerStatus,
+  ): Promise<{ own: PeerStatus; others: readonly PeerStatus[]; addresses: readonly string[] } | null> {
+    const [own = otherwise] = await gatherStatuses(this.#http, this.#clusterId, [this.#address], askMs);
+    if (own === undefined) return null;
+    this.#lastOwn = own;
+    const addresses = own.nodes.flatMap(({ name, address, left }) =>
+      name === own.node || address === null || left ? [] : [address],
+    );
+    return { own, addresses, others: await gatherStatuses(this.#http, this.#clusterId, addresses, askMs) };
+  }
+
+  async #digestAt(address: string): Promise<readonly StateDigest[]> {
+    const reply = await this.#http.ask("GET", address, apiPaths.health.member, askMs);
+    const digest = reply.ok ? (reply.body as { readonly digest?: StateDigest | null } | null)?.digest : null;
+    return digest === undefined || digest === null ? [] : [digest];
+  }
+}

@@ -1,0 +1,79 @@
+/** The leader's controller that reads the proxies' counters for each deployment that has traffic. The rules judge them. */
+import { stageEnd } from "@aether/core/internal/delivery/application/verdict-rules";
+import { JudgeDeployment, NoteCounters } from "@aether/core/internal/delivery/deployment/commands";
+import { deployments, type Deployment } from "@aether/core/internal/delivery/deployment/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { serviceOf } from "@aether/core/internal/delivery/release/release";
+import { sidesMax } from "@aether/core/internal/delivery/routing/spec";
+import type { TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
+import type { NodeController } from "../../cluster/runner/controller.ts";
+import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
+import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";
+
+/** While the start of a stage cannot be noted. */
+const retryMs = 500;
+
+interface Watch {
+  readonly stage: number;
+  readonly meter: StageMeter | null;
+  /** Of the last reading. */
+  at: number;
+}
+
+export const canaryAnalysisController = (ports: {
+  readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+}): NodeController => ({
+  name: "verdicts",
+  watches: [deployments.name],
+  start({ world, wakeIn, wake }) {
+    let watches = new Map<string, Watch>();
+
+    function ensureWatch(deployment: Deployment): Watch {
+      const { id = 0, baseline = null, since = 0, judged = null } = deployment.row.stage ?? {};
+      const known = watches.get(deployment.id);
+      if (known?.stage === id && (known.meter === null) === (baseline === null)) return known;
+      return baseline === null
+        ? { stage: id, meter: null, at: 0 }
+        : { stage: id, meter: new StageMeter(world, deployment), at: judged?.at ?? since };
+    }
+
+    return {
+      async reconcile(_wakeup, now) {
+        const measured = world
+          .by(deployments, "measured", "")
+          .map((deployment) => ({ deployment, watch: ensureWatch(deployment) }));
+        watches = new Map(measured.map(({ deployment, watch }) => [deployment.id, watch]));
+        const due = measured.filter(({ deployment, watch }) => dueAt(deployment, watch) <= now);
+        if (due.length === 0) {
+          if (measured.length > 0) wakeIn(Math.min(...measured.map(({ deployment, watch }) => dueAt(deployment, watch))) - now);
+          return [];
+        }
+        for (const { watch } of due) watch.at = now;
+        const readings = await readStages(
+          world,
+          (question) => ports.askAgents(question),
+          due.map(({ deployment }) => deployment),
+        );
+        wake();
+        return due.flatMap(({ deployment, watch }, at) =>
+          isEvidence(world, deployment, readings[at] ?? []) ? [buildCommand(deployment.id, watch, readings[at] ?? [])] : [],
+        );
+      },
+    };
+  },
+});
+
+function dueAt({ row }: Deployment, { meter, at }: Watch): number {
+  if (meter === null) return at + retryMs;
+  const end = stageEnd(row);
+  return Math.min(at + row.rollout.evaluateMs, end > at ? end : Infinity);
+}
+
+function buildCommand(id: string, { stage, meter }: Watch, readings: readonly TrafficReading[]): Command {
+  if (meter !== null) return JudgeDeployment.of(id, { stage, ...meter.advance(readings) });
+  const own = readings.map(({ entrance, sides }) => ({
+    entrance,
+    sides: sides.filter(({ routing }) => routing === serviceOf(id)).slice(-sidesMax),
+  }));
+  return NoteCounters.of(id, { stage, readings: own });
+}

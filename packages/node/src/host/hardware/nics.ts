@@ -1,0 +1,48 @@
+/** The Ethernet cards of a machine, from sysfs. */
+import type { networkInterfaces } from "node:os";
+import { basename, join } from "node:path";
+import { realMac } from "@aether/core/internal/metal/hardware/identity";
+import { inventoryLimits } from "@aether/core/internal/metal/hardware/facts";
+import type { Nic } from "@aether/core/internal/metal/hardware/inventory";
+import { factAt, namesIn, pciAddressIn, resolveLink } from "./sysfs.ts";
+
+export type Interfaces = ReturnType<typeof networkInterfaces>;
+
+const ethernet = "1";
+const speedMbpsMax = 10_000_000;
+
+/** Without bonds, VLANs, bridges, wireless cards and virtual functions. A card has the addresses of a bond or VLAN with its MAC. */
+export function findNics(root: string, interfaces: Interfaces = {}): readonly Nic[] {
+  const nics = namesIn(root, "sys/class/net").flatMap((name): Nic[] => {
+    const folder = join(root, "sys/class/net", name);
+    const device = resolveLink(folder, "device");
+    const mac = realMac(factAt(folder, "bonding_slave/perm_hwaddr") || factAt(folder, "address"));
+    const isOther = resolveLink(folder, "phy80211") !== "" || resolveLink(folder, "device/physfn") !== "";
+    if (device === "" || mac === null || isOther || factAt(folder, "type") !== ethernet) return [];
+    const speed = Number(factAt(folder, "speed"));
+    const addresses = Object.entries(interfaces)
+      .flatMap(([owner, entries = []]) => entries.filter((entry) => owner === name || entry.mac === mac))
+      .map(({ address }) => address.replace(/%.*/, "").toLowerCase());
+    return [
+      {
+        name,
+        mac,
+        driver: basename(resolveLink(device, "driver")),
+        pciAddress: pciAddressIn(device),
+        carrier: factAt(folder, "carrier") === "1",
+        speedMbps: speed >= 1 && speed <= speedMbpsMax ? speed : null,
+        addresses: [...new Set(addresses)].slice(0, inventoryLimits.addresses),
+        lldp: null,
+      },
+    ];
+  });
+  const cabled = nics.filter((nic) => !isGadget(nic));
+  return (cabled.length > 0 ? cabled : nics).slice(0, inventoryLimits.nics);
+}
+
+/**
+ * A BMC's own link to its host, by USB. Its MAC address may be random, or the same on every board. Adapters for cables use cdc_ncm too, but
+ * with a vendor's address.
+ */
+const isGadget = ({ driver, mac }: Nic): boolean =>
+  ["rndis_host", "cdc_ether", "cdc_eem", "cdc_subset"].includes(driver) || (driver === "cdc_ncm" && /^.[26ae]/.test(mac));

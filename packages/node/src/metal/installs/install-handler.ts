@@ -1,0 +1,145 @@
+/** Answers the calls of installers, on any member. It knows no sockets, so the simulator runs it too (docs/internals/metal/machines.md). */
+import { createHmac, hash } from "node:crypto";
+import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
+import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import type { AgentCredentials } from "@aether/core/internal/metal/install-protocol/calls";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import * as commands from "@aether/core/internal/metal/machine/commands";
+import { announceAgain, tokenRefusal } from "@aether/core/internal/metal/machine/enrollment";
+import { machines } from "@aether/core/internal/metal/machine/state";
+import { deadlineMs, type SessionPorts } from "../../cluster/agent-sessions/ports.ts";
+import { OrderPolls } from "./polls.ts";
+
+export type InstallHandlerPorts = Pick<
+  SessionPorts,
+  "clusterId" | "store" | "gateway" | "node" | "authority" | "timers" | "clock" | "onRefused"
+> & {
+  /** 32 hex digits. */
+  readonly drawNonce: () => string;
+};
+
+/** `key`: the boot's key. `isOpen`: the caller still waits. */
+export interface Caller {
+  readonly key: string;
+  readonly address: string;
+  readonly isOpen: () => boolean;
+}
+
+type Body = Readonly<Record<string, unknown>>;
+type Parser = { parse(input: unknown): Command | Rejection; readonly type: string };
+
+const sha256 = (text: unknown): string => hash("sha256", typeof text === "string" ? text : "");
+const installToken = (key: string, nonce: string): string => createHmac("sha256", key).update(nonce).digest("hex");
+const notReady = reject("not_ready", "the cluster is not ready for agents yet");
+
+export class InstallHandler {
+  readonly #p: InstallHandlerPorts;
+  readonly #polls: OrderPolls;
+
+  constructor(p: InstallHandlerPorts) {
+    this.#p = p;
+    this.#polls = new OrderPolls(p);
+  }
+
+  stop(): void {
+    this.#polls.stop();
+  }
+
+  /** Fields of `body` that the call does not have are ignored. */
+  async answer(call: string, caller: Caller, body: Body): Promise<object | Rejection> {
+    if (call === "announce") return this.#announce(caller, body);
+    const [key, { plan, disk }] = [sha256(caller.key), body];
+    const id = await this.machineOf(caller.key, call === "order");
+    if (typeof id !== "string") return id;
+    const submit = (command: Parser, fields: object) => this.#submit(command, id, { key, ...fields });
+    switch (call) {
+      case "facts":
+        return submit(commands.RecordMachineFacts, { facts: body["facts"] });
+      case "order":
+        return this.#polls.next({ id, key, after: body["after"], isOpen: caller.isOpen }, async (digest) => {
+          const nonce = this.#p.drawNonce();
+          const issued = await submit(commands.IssueInstallToken, {
+            plan: digest,
+            nonce,
+            hash: sha256(installToken(caller.key, nonce)),
+          });
+          return "nonce" in issued ? installToken(caller.key, String(issued.nonce)) : (issued as Rejection);
+        });
+      case "begin":
+        return submit(commands.BeginInstall, { plan, disk, hash: sha256(body["token"]) });
+      case "step": {
+        const { step, error, final = false } = body;
+        if (error === undefined) return submit(commands.StartInstallStep, { plan, step });
+        return submit(commands.FailInstallStep, {
+          plan,
+          step,
+          final,
+          error: typeof error === "string" ? error.slice(0, 500).toWellFormed() : error,
+        });
+      }
+      case "certify":
+        return this.#certify(body["request"], (agentKey) => submit(commands.CertifyMachineAgent, { plan, agentKey }));
+      case "receipt":
+        return submit(commands.CompleteInstall, { plan, disk, system: body["system"] });
+      default:
+        return reject("not_found", "there is no such call", "the image may be newer than the cluster");
+    }
+  }
+
+  /** The machine that this boot speaks for. A miss is believed only after a read barrier. */
+  async machineOf(bootKey: string, isFresh = false): Promise<string | Rejection> {
+    const find = () => this.#p.store.world.by(machines, "boot", sha256(bootKey))[0]?.id;
+    const known = isFresh ? undefined : find();
+    if (known !== undefined) return known;
+    const barrier = await this.#p.gateway.barrier(deadlineMs);
+    return typeof barrier === "number" ? (find() ?? announceAgain) : barrier;
+  }
+
+  async #announce({ key, address }: Caller, { token, identity, boot }: Body): Promise<object | Rejection> {
+    const { store, gateway, onRefused } = this.#p;
+    const tokenHash = sha256(token);
+    const barrier = tokenRefusal(store.world, tokenHash) === null ? 0 : await gateway.barrier(deadlineMs);
+    if (typeof barrier !== "number") return barrier;
+    const fields = { hash: tokenHash, key: sha256(key), identity, boot, address: address.slice(0, 64) };
+    const answer =
+      tokenRefusal(store.world, tokenHash) ?? (await this.#submit(commands.AnnounceMachine, tokenIdOf(tokenHash), fields));
+    if ("reason" in answer && answer.reason === "forbidden") onRefused("machine enrollment: token", "", address);
+    return answer;
+  }
+
+  async #certify(
+    request: unknown,
+    record: (agentKey: string) => Promise<object | Rejection>,
+  ): Promise<AgentCredentials | Rejection> {
+    const { clusterId, store } = this.#p;
+    const authority = await this.#p.authority();
+    const key = typeof request === "string" ? await authority.readRequest(request) : null;
+    if (key === null) return reject("invalid", "the certificate request is not one of a P-256 key, signed by it");
+    const current = currentGeneration(store.world);
+    if (current === undefined) return notReady;
+    const recorded = await record(key.digest);
+    if (!("node" in recorded)) return recorded as Rejection;
+    const name = String(recorded.node);
+    const certificate = await authority.certify(name, key.publicKey);
+    return {
+      name,
+      clusterId,
+      origin: current.origins[0] ?? clusterId,
+      generation: current.generation,
+      ca: authority.ca,
+      certificate,
+    };
+  }
+
+  async #submit(parser: Parser, id: string, fields: object): Promise<object | Rejection> {
+    const command = parser.parse({ type: parser.type, id, ...fields });
+    if (!("type" in command)) return command;
+    const result = await this.#p.gateway.settle(
+      { command, actor: { name: this.#p.node, role: "member" }, request: null },
+      deadlineMs,
+    );
+    if (!result.ok) return result.rejection;
+    const answer = (result.answer ?? {}) as { readonly refused?: Rejection };
+    return answer.refused ?? answer;
+  }
+}

@@ -1,0 +1,63 @@
+/** Runs the judge of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring/alerts.md). */
+import { alertsFeatureLevel } from "@aether/core/internal/monitoring/alert/names";
+import { AlertEvaluator, watchedNouns } from "@aether/core/internal/monitoring/alert-evaluation/evaluator";
+import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
+import { collectConditions } from "@aether/core/internal/monitoring/alert-rule/rules";
+import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { SampleFeed } from "@aether/core/internal/monitoring/telemetry/measures";
+import type { Clock } from "@aether/raft/internal/types";
+import type { NodeController } from "../../cluster/runner/controller.ts";
+
+export interface EvaluatorPorts {
+  readonly registry: Registry;
+  readonly timers: Pick<Clock, "now">;
+  readonly samples: Pick<SampleFeed, "onRound">;
+  /** What the members that answer say of themselves, by name. Returns the unsubscriber. */
+  readonly onReports: (listener: (reports: ReadonlyMap<string, MemberFaults>) => void) => () => void;
+}
+
+export function evaluatorControllers({ registry, timers, samples, onReports }: EvaluatorPorts): readonly NodeController[] {
+  const conditions = collectConditions(registry.nouns);
+  const shared = { isLeading: false, wake: (): void => undefined };
+  const evaluating: NodeController = {
+    name: "alerts",
+    watches: [...new Set([clusters.name, ...watchedNouns(conditions)])],
+    runsOn: "member",
+    gapMs: 500,
+    start({ world, wake, wakeIn }) {
+      const evaluator = new AlertEvaluator(world, conditions);
+      shared.wake = wake;
+      const stops = [
+        samples.onRound((round) => {
+          evaluator.takeRound(round, timers.now());
+          wake();
+        }),
+        onReports((reports) => evaluator.takeReports(reports, timers.now()) && wake()),
+      ];
+      return {
+        reconcile(wakeup, clusterNow) {
+          const now = timers.now();
+          evaluator.notice(wakeup, now, clusterNow);
+          const cluster = theCluster(world)?.row;
+          const mayWrite = shared.isLeading && cluster?.state === "ready" && cluster.featureLevel >= alertsFeatureLevel;
+          const commands = mayWrite ? evaluator.commands(now) : [];
+          wakeIn(Math.max(0, evaluator.dueAt(mayWrite) - now));
+          return commands;
+        },
+        stop: () => stops.forEach((stop) => stop()),
+      };
+    },
+  };
+  // The runner starts this when the leader's rows hold all that earlier leaders committed.
+  const leading: NodeController = {
+    name: "alerts-leadership",
+    watches: [],
+    start() {
+      shared.isLeading = true;
+      shared.wake();
+      return { reconcile: () => [], stop: () => void (shared.isLeading = false) };
+    },
+  };
+  return [evaluating, leading];
+}
