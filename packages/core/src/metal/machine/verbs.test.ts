@@ -3,7 +3,7 @@ import { DrainAgent, UndrainAgent } from "../../cluster/agent/commands.ts";
 import { AgentJoined, AgentReported } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { ClusterRecovered } from "../../cluster/cluster/events.ts";
-import { forwardingWorld } from "../../kernel/world.ts";
+import { forwardingWorld, tableName } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { advance } from "./advance.ts";
 import * as verbs from "./commands.ts";
@@ -109,9 +109,9 @@ describe("reinstall", () => {
     const withVolume: typeof bench.world = {
       ...bench.world,
       ...forwardingWorld(() => bench.world),
-      count: (table) => (table === "volume" ? 1 : bench.world.count(table)),
+      count: (table) => (tableName(table) === "volume" ? 1 : bench.world.count(table)),
       by: (table, index, key) =>
-        table === "volume" && index === "kept" && key === "worker-1"
+        tableName(table) === "volume" && index === "kept" && key === "worker-1"
           ? ([{ id: "db.data" }] as never)
           : bench.world.by(table, index, key),
     };
