@@ -100,7 +100,7 @@ async function read(name: VendorName, open: OpenVendor, rounds: number): Promise
 /** Without the limits that a real account has. */
 async function fillWith(name: VendorName, open: OpenVendor, machines: number): Promise<void> {
   const { makeHttpTransport } = await import("@aether/cloud/internal/http/http-transport");
-  const { systemClock } = await import("@aether/cloud/internal/http/clock");
+  const { systemClock } = await import("@aether/cloud/internal/contract/clock");
   const transport = makeHttpTransport();
   const unlimited = { take: () => Promise.resolve("taken" as const), observe: () => undefined, holdUntil: () => undefined };
   const provider = vendors[name].provider(open.url, {

@@ -16,7 +16,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { agentUnitText } from "../../packages/cli/src/cluster/agent/systemd.ts";
+import { agentUnitText } from "../../packages/cli/src/base/bundle/agent-unit.ts";
 import { systemFolder } from "../../packages/node/src/agent/folder.ts";
 import { moduleFiles } from "../../packages/node/src/cluster/upgrade/modules.ts";
 import { agentNodeOptions, daemonNodeOptions } from "../../packages/node/src/base/process/node-options.ts";

@@ -1,5 +1,5 @@
 /** Manual pages in roff: of aether from its command table, of aetherd from its help. */
-import { commands } from "../../packages/cli/src/commands.ts";
+import { commands, groups } from "../../packages/cli/src/commands.ts";
 import { exitMeanings, variables } from "../../packages/cli/src/reference.ts";
 import {
   formatArgument,
@@ -8,12 +8,12 @@ import {
   type CommandSpec,
   type Flag,
 } from "../../packages/cli/src/base/terminal/command.ts";
-import { domains } from "../../packages/cli/src/base/terminal/domains.ts";
+import { listHeadings } from "../../packages/cli/src/base/terminal/headings.ts";
 
 /** aether(1). */
 export function commandPage(version: string): string {
   const shown = commands.filter((command) => command.hidden !== true);
-  const grouped = Object.entries(domains).flatMap(([title, words]) => [
+  const grouped = listHeadings(commands, groups).flatMap(([title, words]) => [
     `.SS ${text(title)}`,
     ...words.flatMap((word) => shown.filter(({ path }) => path[0] === word)).flatMap(commandPart),
   ]);

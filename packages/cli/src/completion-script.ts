@@ -27,15 +27,7 @@ function branches(): readonly { readonly at: string; readonly words: readonly st
 /** Shell code that prints candidates for a value, or nothing for "file", which shells do themselves. */
 const candidates = (completion: Completion | undefined, typed = '"$word"'): string => {
   if (completion === undefined || completion === "file") return "";
-  if (
-    completion === "node" ||
-    completion === "workload" ||
-    completion === "volume" ||
-    completion === "setting" ||
-    completion === "thing"
-  )
-    return `$(aether __complete ${completion} -- ${typed} 2>/dev/null)`;
-  return typeof completion === "string" ? `$(aether __complete ${completion} 2>/dev/null)` : completion.join(" ");
+  return typeof completion === "string" ? `$(aether __complete ${completion} -- ${typed} 2>/dev/null)` : completion.join(" ");
 };
 
 const namesOf = (flag: Flag): string => (flag.short === undefined ? `--${flag.name}` : `--${flag.name}|-${flag.short}`);

@@ -1,9 +1,9 @@
 /** One grammar for all commands: docs/reference/cli/README.md, "Grammar". A list of exceptions here may shrink, and does not grow. */
 import { describe, expect, it } from "vitest";
-import { commands, groups } from "./commands.ts";
+import { commands, domains, groups } from "./commands.ts";
 import { main } from "./main.ts";
 import { listedFlags } from "./base/terminal/command.ts";
-import { domains } from "./base/terminal/domains.ts";
+import { listHeadings } from "./base/terminal/headings.ts";
 import { nextWords, parseCommandLine } from "./base/terminal/parse.ts";
 import { processShell } from "./base/terminal/shell.ts";
 
@@ -15,7 +15,17 @@ describe("the grammar", () => {
   it("has at most 45 words at the top, each under one heading", () => {
     const top = nextWords([], commands, groups);
     expect(top.length).toBeLessThanOrEqual(45);
-    expect(Object.values(domains).flat().toSorted()).toEqual(top.toSorted());
+    expect(
+      listHeadings(commands, groups)
+        .flatMap(([, words]) => words)
+        .toSorted(),
+    ).toEqual(top.toSorted());
+  });
+
+  it("has a domain that completes each kind of name", () => {
+    const known = ["file", "thing", ...domains.flatMap(({ completion }) => completion?.kinds ?? [])];
+    const asked = commands.flatMap(({ args, flags }) => [...args, ...flags]).map(({ completion }) => completion);
+    expect(asked.filter((kind) => typeof kind === "string" && !known.includes(kind))).toEqual([]);
   });
 
   it("names groups in the singular, and declares each", () => {

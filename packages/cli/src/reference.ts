@@ -1,6 +1,6 @@
 /** docs/reference/cli/, made from the command table. */
 import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./base/terminal/command.ts";
-import { domains } from "./base/terminal/domains.ts";
+import { listHeadings } from "./base/terminal/headings.ts";
 import { findSpelled } from "./base/terminal/parse.ts";
 
 /** What a script may rely on, and what a person may set; the manual page has the same. */
@@ -47,7 +47,7 @@ ${variables.map(([name, meaning]) => `| \`${name}\` | ${meaning} |`).join("\n")}
 
 /** Every page of the folder, by its file's name: the index, the old spellings, and one for each top-level word. */
 export function renderReferencePages(commands: readonly CommandSpec[], groups: readonly Group[]): ReadonlyMap<string, string> {
-  const words = Object.values(domains).flat();
+  const words = listHeadings(commands, groups).flatMap(([, own]) => own);
   return new Map([
     ["README.md", renderReference(commands, groups)],
     ["old-spellings.md", renderOldSpellings(commands)],
@@ -57,7 +57,7 @@ export function renderReferencePages(commands: readonly CommandSpec[], groups: r
 
 /** The index. */
 export function renderReference(commands: readonly CommandSpec[], groups: readonly Group[]): string {
-  const parts = Object.entries(domains).map(([title, words]) => {
+  const parts = listHeadings(commands, groups).map(([title, words]) => {
     const rows = words.map((word) =>
       row([`[${word}](${word}.md)`, findSpelled([word], [...groups, ...commands])?.summary ?? ""]),
     );

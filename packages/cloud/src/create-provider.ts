@@ -9,7 +9,7 @@ import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { CloudFailure } from "./contract/failure.ts";
 import { makeGcpProvider } from "./gcp.ts";
 import { makeHetznerProvider } from "./hetzner.ts";
-import { systemClock, type Clock, type Random } from "./http/clock.ts";
+import { systemClock, type Clock, type Random } from "./contract/clock.ts";
 import { isLoopback } from "./http/endpoints.ts";
 import { makeAccountLimits, type RateLimiter, type RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";

@@ -16,7 +16,7 @@ import type { WantedMachine } from "./gcp/preflight-parts.ts";
 import { preflight } from "./gcp/preflight.ts";
 import { makeSecrets } from "./gcp/secrets.ts";
 import { makeSession } from "./gcp/session.ts";
-import type { Clock, Random } from "./http/clock.ts";
+import type { Clock, Random } from "./contract/clock.ts";
 import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";

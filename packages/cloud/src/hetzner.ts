@@ -13,7 +13,7 @@ import { classifyHetzner, remainingCalls } from "./hetzner/errors.ts";
 import { makeLoadBalancers } from "./hetzner/load-balancers.ts";
 import { preflight } from "./hetzner/preflight.ts";
 import { makeApiClient } from "./http/api-client.ts";
-import type { Clock, Random } from "./http/clock.ts";
+import type { Clock, Random } from "./contract/clock.ts";
 import { endpointsFrom } from "./http/endpoints.ts";
 import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";

@@ -5,7 +5,7 @@ import { asEffect } from "./contract/failure.ts";
 import { checkHosts } from "./hosts/checks.ts";
 import { fault } from "./hosts/failure.ts";
 import type { HostInstances } from "./hosts/instances.ts";
-import { systemClock } from "./http/clock.ts";
+import { systemClock } from "./contract/clock.ts";
 import { clusterLabels } from "./contract/labels.ts";
 import type { CloudProvider } from "./contract/provider.ts";
 

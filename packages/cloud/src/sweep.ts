@@ -1,6 +1,6 @@
 /** Takes away all instances of a cluster, found by its labels alone: also those that no record knows of. */
 import { fail, forEach, gen, promise, type Effect } from "effect/Effect";
-import type { Clock } from "./http/clock.ts";
+import type { Clock } from "./contract/clock.ts";
 import { clusterLabels, labelKeys } from "./contract/labels.ts";
 import type { CloudError, CloudProvider } from "./contract/provider.ts";
 

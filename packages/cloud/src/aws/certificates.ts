@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { inTurns } from "../contract/in-turns.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";

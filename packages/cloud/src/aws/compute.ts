@@ -5,7 +5,7 @@ import { adoptionFault } from "../contract/adoption.ts";
 import { bookedLabels, cloudSpecFault, instanceName } from "../contract/derivation.ts";
 import { absentAsNull, CloudFailure, failedAs } from "../contract/failure.ts";
 import { vendorCompute } from "../contract/vendor-compute.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { applyLabels, clusterLabels, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type {

@@ -1,5 +1,5 @@
 /** Which image a machine starts from: an AMI by its id, or the newest of Debian's own. */
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { makeExpiring, type Expiring } from "../http/expiring.ts";
 import type { Ec2 } from "./ec2.ts";
 import { fault } from "./failure.ts";

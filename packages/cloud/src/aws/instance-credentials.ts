@@ -7,7 +7,7 @@ import { make as redact, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import type { Without } from "../contract/failure.ts";
 import { makeApiClient, type ApiClient } from "../http/api-client.ts";
-import type { Clock, Random } from "../http/clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 import { isLoopback, isMetadataHost, metadataFrom } from "../http/endpoints.ts";
 import type { Fetched } from "../http/expiring.ts";
 import { sparseJsonReader } from "../http/json.ts";

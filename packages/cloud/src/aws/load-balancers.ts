@@ -4,7 +4,7 @@
  */
 import { millis, toMillis } from "effect/Duration";
 import { asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { labelFault } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";

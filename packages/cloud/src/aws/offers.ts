@@ -1,6 +1,6 @@
 /** What preflight says of instance types, zones and images: each by itself, with what EC2 offers in its place. */
 import { failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
 import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";

@@ -1,6 +1,6 @@
 /** Could every instance that a cluster may ask for be made with these credentials: by a dry run that the vendor offers, and by its lists. */
 import { CloudFailure, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { passed, refused, type PreflightMachine, type PreflightRequest } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { makeCatalogue } from "./catalogue.ts";

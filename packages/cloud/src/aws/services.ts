@@ -1,6 +1,6 @@
 /** The services of one account in one region, each with its own limit, all with the same credentials. */
 import { makeApiClient, type ApiClient } from "../http/api-client.ts";
-import type { Clock, Random } from "../http/clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 import { endpointsFrom } from "../http/endpoints.ts";
 import type { RateLimiter, RateLimits } from "../http/rate-limiter.ts";
 import type { RetryPolicy } from "../http/retry.ts";

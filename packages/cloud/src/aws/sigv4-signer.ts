@@ -2,7 +2,7 @@
 import { createHash, createHmac, createSecretKey, type Hash, type Hmac } from "node:crypto";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { value as reveal } from "effect/Redacted";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import type { Signer } from "../http/signer.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { CloudFailure, failedAs } from "../contract/failure.ts";

@@ -3,7 +3,7 @@ import { millis } from "effect/Duration";
 import { adoptionFault } from "../contract/adoption.ts";
 import { absentAsNull, failedAs } from "../contract/failure.ts";
 import { findOrCreate, vendorCompute } from "../contract/vendor-compute.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { applyLabels, carries } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { Compute, Instance, InstanceId, InstanceSpec, LabelPatch, Labels } from "../contract/provider.ts";

@@ -5,7 +5,7 @@
  */
 import { toMillis } from "effect/Duration";
 import { asEffect, CloudFailure, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { sparseJsonReader } from "../http/json.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers } from "../contract/provider.ts";

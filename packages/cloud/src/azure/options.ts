@@ -1,5 +1,5 @@
 /** What the Azure provider is told and given. */
-import type { Clock, Random } from "../http/clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 import type { RateLimiter, RateLimits } from "../http/rate-limiter.ts";
 import type { RetryPolicy } from "../http/retry.ts";
 import type { Transport } from "../http/transport.ts";

@@ -1,5 +1,5 @@
 /** What the parts of preflight are given, and what they share. */
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import type { CatalogApi } from "./catalog-api.ts";
 import type { TokenClaims } from "./login.ts";
 import type { AzureOptions, WantedMachine } from "./options.ts";

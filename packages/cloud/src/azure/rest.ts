@@ -3,7 +3,7 @@ import { millis } from "effect/Duration";
 import type { Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import type { ApiCall, ApiClient, Reading } from "../http/api-client.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { onSameOrigin } from "../http/endpoints.ts";
 import { ignoreBody, jsonBody, sparseJsonReader } from "../http/json.ts";
 import { retryAfterMs } from "../http/retry.ts";

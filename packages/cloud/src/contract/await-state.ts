@@ -1,7 +1,7 @@
 /** Waiting for a machine's state, as every provider does whose reads know a machine from its create on. */
 import { millis } from "effect/Duration";
 import type { CloudFailure, Without } from "./failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "./clock.ts";
 import { pollUntil } from "./polling.ts";
 import type { Instance, InstanceId, InstanceState } from "./provider.ts";
 

@@ -1,5 +1,5 @@
 /** Waiting for something that a vendor changes in its own time. */
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "./clock.ts";
 
 /** Looks until there is something other than null, at least once; null when there was nothing in time. */
 export async function pollUntil<A>(

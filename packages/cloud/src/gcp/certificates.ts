@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { millis } from "effect/Duration";
 import { value as reveal, type Redacted } from "effect/Redacted";
 import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { carries, labelFault } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { Certificates, CertificateState, DnsRecord, Labels, ManagedCertificate } from "../contract/provider.ts";

@@ -7,7 +7,7 @@
  */
 import { toMillis } from "effect/Duration";
 import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock, Random } from "../http/clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";

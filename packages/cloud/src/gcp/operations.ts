@@ -4,7 +4,7 @@
  */
 import { millis } from "effect/Duration";
 import { failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { classifyOperation } from "./errors.ts";

@@ -1,6 +1,6 @@
 /** What all that Aether does with an instance on Compute Engine shares: to find it by its id, to know whose it is, to change its labels. */
 import { absentAsNull, CloudFailure } from "../contract/failure.ts";
-import type { Clock, Random } from "../http/clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 import type { InstanceId, Labels } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { isConditionUnmet } from "./errors.ts";

@@ -1,6 +1,6 @@
 /** Google's `requestId`: the same one twice is one request, whatever was lost in between. */
 import { createHash } from "node:crypto";
-import type { Random } from "../http/clock.ts";
+import type { Random } from "../contract/clock.ts";
 import { labelKeys } from "../contract/labels.ts";
 import type { InstanceSpec } from "../contract/provider.ts";
 

@@ -3,7 +3,7 @@
  * nodes that stop together cost as much as one.
  */
 import { millis } from "effect/Duration";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import type { HetznerApi } from "./api.ts";
 import { classifyAction } from "./errors.ts";
 import { fault } from "./failure.ts";

@@ -4,7 +4,7 @@ import { adoptionFault } from "../contract/adoption.ts";
 import { bookedLabels, bookKeys, cloudSpecFault, instanceName } from "../contract/derivation.ts";
 import { absentAsNull, CloudFailure } from "../contract/failure.ts";
 import { findOrCreate, vendorCompute } from "../contract/vendor-compute.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { applyLabels, clusterLabels, labelKeys } from "../contract/labels.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { Compute, Instance, InstanceId, InstanceSpec, LabelPatch, Labels, MachineSpec } from "../contract/provider.ts";

@@ -4,7 +4,7 @@
  */
 import { toMillis } from "effect/Duration";
 import { asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { labelFault } from "../contract/labels.ts";
 import type { CloudError, InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ActionWaiter } from "./actions.ts";

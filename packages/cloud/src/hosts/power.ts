@@ -2,7 +2,7 @@
 import { millis } from "effect/Duration";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { CloudFailure } from "../contract/failure.ts";
-import { systemClock } from "../http/clock.ts";
+import { systemClock } from "../contract/clock.ts";
 import { pollUntil } from "../contract/polling.ts";
 import { asAnswer, fault } from "./failure.ts";
 import type { Logins } from "./logins.ts";

@@ -6,7 +6,7 @@ import { toMillis, type Duration } from "effect/Duration";
 import type { Redacted } from "effect/Redacted";
 import { CloudFailure, type Without } from "../contract/failure.ts";
 import type { ProviderName } from "../contract/provider.ts";
-import type { Clock, Random } from "./clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 import { onSameOrigin } from "./endpoints.ts";
 import type { RateLimiter } from "./rate-limiter.ts";
 import { redactor, type Redactor } from "./redaction.ts";

@@ -2,7 +2,7 @@
  * A value that is fetched, serves many, and ends: an access token, the credentials of a role. Whoever asks gets the one that is
  * there; one fetch at a time serves all that ask meanwhile.
  */
-import type { Clock } from "./clock.ts";
+import type { Clock } from "../contract/clock.ts";
 
 export interface Fetched<A> {
   readonly value: A;

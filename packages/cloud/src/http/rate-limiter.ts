@@ -2,7 +2,7 @@
  * A token bucket for one account, shared by everything in this process that calls the vendor with it: the vendor counts per
  * account, so limiting per provider object or per call would let them starve each other.
  */
-import type { Clock } from "./clock.ts";
+import type { Clock } from "../contract/clock.ts";
 
 export interface RateLimits {
   /** How many calls may follow each other at once, and how many a second come after that. */

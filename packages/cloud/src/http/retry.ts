@@ -6,7 +6,7 @@ import { toMillis } from "effect/Duration";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { CloudFailure } from "../contract/failure.ts";
 import type { CloudError } from "../contract/provider.ts";
-import type { Clock, Random } from "./clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 
 export interface RetryPolicy {
   readonly triesMax: number;

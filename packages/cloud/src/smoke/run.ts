@@ -3,7 +3,7 @@ import { minutes } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
-import type { Clock } from "../http/clock.ts";
+import type { Clock } from "../contract/clock.ts";
 import { clusterLabels, nodeLabels } from "../contract/labels.ts";
 import { buildMachineSpec, zonesOf } from "../contract/machine.ts";
 import { pollUntil } from "../contract/polling.ts";

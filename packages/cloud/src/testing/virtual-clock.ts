@@ -1,4 +1,4 @@
-import type { Clock, Random } from "../http/clock.ts";
+import type { Clock, Random } from "../contract/clock.ts";
 
 /**
  * Time that passes only when somebody sleeps, and then at once: a sleeper wakes on a later turn of the event loop with the

@@ -5,27 +5,19 @@ import type { Shell } from "./shell.ts";
 
 export type FlagKind = "switch" | "text" | "integer" | "duration";
 
-/** What a shell may offer for a value; all words but "file" ask the cluster or the operator's files. */
-export type Completion =
-  | "node"
-  | "machine"
-  | "workload"
-  | "volume"
-  | "app"
-  | "secret"
-  | "alert"
-  | "alert-rule"
-  | "receiver"
-  | "class"
-  | "profile"
-  | "disk-policy"
-  | "network"
-  | "setting"
-  | "thing"
-  | "context"
-  | "commit"
-  | "file"
-  | readonly string[];
+/** What a shell may offer for a value: these words, "file", or a kind of name that a domain completes, such as "node". */
+export type Completion = string | readonly string[];
+
+/** The names of a kind that exist. `typed` is the beginning of the name, and may narrow the request. */
+export type Complete = (kind: string, typed: string, call: Invocation, shell: Shell) => Promise<readonly string[]>;
+
+/** All that a domain adds to the command line. */
+export interface Domain {
+  readonly heading: string;
+  readonly groups: readonly Group[];
+  readonly commands: readonly CommandSpec[];
+  readonly completion?: { readonly kinds: readonly string[]; readonly load: () => Promise<{ readonly complete: Complete }> };
+}
 
 export interface Flag {
   readonly name: string;
@@ -67,6 +59,8 @@ export interface CommandSpec {
   readonly path: readonly string[];
   /** Paths that a release gave it; they come from old-spellings.ts. */
   readonly aliases?: readonly (readonly string[])[];
+  /** That of its domain. */
+  readonly heading?: string;
   /** One line, without a full stop. */
   readonly summary: string;
   /** Further lines of help. */
@@ -103,6 +97,7 @@ export interface Invocation {
 export interface Group {
   readonly path: readonly string[];
   readonly aliases?: readonly (readonly string[])[];
+  readonly heading?: string;
   readonly summary: string;
 }
 

@@ -1,6 +1,6 @@
 /** Help, examples first. */
 import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./command.ts";
-import { domains } from "./domains.ts";
+import { listHeadings } from "./headings.ts";
 import { nextWords } from "./parse.ts";
 
 const opening = "Aether runs applications on fleets of machines, from one replicated event log.";
@@ -69,7 +69,7 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
   return [
     `${group === undefined ? opening : `${group.summary}.`}\n`,
     section("Examples", examples),
-    ...(path.length === 0 ? byDomain(entries) : [section("Commands", entries)]),
+    ...(path.length === 0 ? byDomain(entries, listHeadings(commands, groups)) : [section("Commands", entries)]),
     section(
       "For every command",
       globalFlags.map((flag) => [titleOfFlag(flag), flag.about] as const),
@@ -80,11 +80,11 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
     .join("\n");
 }
 
-function byDomain(entries: Entries): readonly string[] {
+function byDomain(entries: Entries, headings: ReturnType<typeof listHeadings>): readonly string[] {
   const room = Math.max(...entries.map(([word]) => word.length));
   const rowsOf = (words: readonly string[]): Entries =>
     words.flatMap((word) => entries.filter(([own]) => own === word)).map(([word, summary]) => [word.padEnd(room), summary]);
-  return Object.entries(domains).map(([title, words]) => section(title, rowsOf(words)));
+  return headings.map(([title, words]) => section(title, rowsOf(words)));
 }
 
 function section(title: string, rows: readonly (readonly [string, string])[]): string {

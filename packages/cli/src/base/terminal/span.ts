@@ -15,3 +15,10 @@ export function parseSpanFlag(flag: string, text: string, maxMs: number): number
     `for example --${flag} 30m, or --${flag} 7d`,
   );
 }
+
+/** Flags of the kind "duration" end at a day. */
+export function parseTtl(text: string): number {
+  const ms = flagMs(text);
+  if (ms >= 1_000 && ms <= 366 * 86_400_000) return ms;
+  throw usage(`--ttl ${JSON.stringify(text)}: a duration from 1s to 366d is expected`, "for example --ttl 30m, or --ttl 7d");
+}

@@ -9,10 +9,10 @@ import { parseProfileFlags } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit, usage } from "../../base/terminal/failure.ts";
+import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { flagMs } from "../../base/terminal/span.ts";
+import { parseTtl } from "../../base/terminal/span.ts";
 
 export const run: Run = (call, shell) => {
   const uses = call.integer("uses") ?? 1;
@@ -52,10 +52,3 @@ const joinAddresses = (members: readonly NodeAnswer[], views: readonly MemberVie
   members
     .toSorted((a, b) => rank(a, views) - rank(b, views))
     .flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
-
-/** Flags of the kind "duration" end at a day. */
-export function parseTtl(text: string): number {
-  const ms = flagMs(text);
-  if (ms >= 1_000 && ms <= 366 * 86_400_000) return ms;
-  throw usage(`--ttl ${JSON.stringify(text)}: a duration from 1s to 366d is expected`, "for example --ttl 30m, or --ttl 7d");
-}

@@ -4,7 +4,7 @@ import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab"
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { moduleFiles } from "@aether/node/internal/cluster/upgrade/modules";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { agentUnitText } from "./systemd.ts";
+import { agentUnitText } from "../../base/bundle/agent-unit.ts";
 
 const obstacle = labObstacle();
 const checkout = join(import.meta.dirname, "../../../../..");

@@ -2,7 +2,7 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
-import { parseTtl } from "../../cluster/agent-token/create.ts";
+import { parseTtl } from "../../base/terminal/span.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";

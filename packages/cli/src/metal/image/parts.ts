@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { systemFolder } from "@aether/node/internal/agent/folder";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
 import { agentNodeOptions } from "@aether/node/internal/base/process/node-options";
-import { agentUnitText } from "../../cluster/agent/systemd.ts";
+import { agentUnitText } from "../../base/bundle/agent-unit.ts";
 import type { BundleParts } from "../../base/bundle/bundle-files.ts";
 import { ownBundleParts } from "../../base/bundle/bundle.ts";
 import { openDebian, type Debian, type DebianOptions } from "./debian.ts";

@@ -1,7 +1,6 @@
 /** `aether machine …` and `aether fleet enrollment …`, as data. */
 import { phases } from "@aether/core/internal/metal/machine/transitions";
 import { bootFrom, powerActions } from "../../fencing/fence/commands.ts";
-import { nodeCommands } from "../../cluster/node/commands.ts";
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
 import { allOutputs, detach, nodeArgument, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
@@ -45,16 +44,22 @@ const verb = (name: Verb, summary: string, flags: readonly Flag[], ...examples: 
   load: async () => ({ run: (await import("./verbs.ts"))[name] }),
 });
 
-/** The command of `aether node`, for the machine's node. */
-function ofNode(name: string, summary: string, example: string): CommandSpec {
-  const command = nodeCommands.find(({ path }) => path[1] === name);
-  if (command === undefined) throw new Error(`there is no command node ${name}`);
-  return {
-    ...about(name, summary, [example, ""]),
-    about: `It is the command ${command.path.join(" ")}, by the name of the machine.`,
-    flags: command.flags,
-    load: async () => ({ run: (await import("./by-node.ts")).byNode(command) }),
+/** Commands of `aether node` again, by the name of a machine. */
+export function commandsByMachine(nodeCommands: readonly CommandSpec[]): readonly CommandSpec[] {
+  const repeat = (name: string, summary: string, example: string): CommandSpec => {
+    const command = nodeCommands.find(({ path }) => path[1] === name)!;
+    return {
+      ...about(name, summary, [example, ""]),
+      about: `It is the command ${command.path.join(" ")}, by the name of the machine.`,
+      flags: command.flags,
+      load: async () => ({ run: (await import("./by-node.ts")).byNode(command) }),
+    };
   };
+  return [
+    repeat("drain", "Take a machine's node off duty", "worker-1 --reason 'disk swap'"),
+    repeat("undrain", "Put a machine's node back on duty", "worker-1"),
+    repeat("logs", "Show the log of a machine's node", "worker-1 --follow"),
+  ];
 }
 
 export const machineCommands: readonly CommandSpec[] = [
@@ -160,9 +165,6 @@ export const machineCommands: readonly CommandSpec[] = [
     ...verb("adopt", "Make a joined node's machine active, without a reboot or a write", [detach], ["box7", ""]),
     args: [nodeArgument],
   },
-  ofNode("drain", "Take a machine's node off duty", "worker-1 --reason 'disk swap'"),
-  ofNode("undrain", "Put a machine's node back on duty", "worker-1"),
-  ofNode("logs", "Show the log of a machine's node", "worker-1 --follow"),
   {
     ...about(
       "power",

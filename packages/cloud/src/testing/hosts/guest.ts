@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { systemClock } from "../../http/clock.ts";
+import { systemClock } from "../../contract/clock.ts";
 import { pollUntil } from "../../contract/polling.ts";
 import { labCache } from "./debian-root.ts";
 import type { HostsLab } from "./lab.ts";

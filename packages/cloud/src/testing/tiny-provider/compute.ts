@@ -3,7 +3,7 @@ import { millis, toMillis } from "effect/Duration";
 import { adoptionFault } from "../../contract/adoption.ts";
 import { bookedLabels, bookKeys, bookKeysIn, cloudSpecFault, instanceName, withoutBook } from "../../contract/derivation.ts";
 import { asEffect, CloudFailure } from "../../contract/failure.ts";
-import type { Clock } from "../../http/clock.ts";
+import type { Clock } from "../../contract/clock.ts";
 import { carries, clusterLabels, labelFault, labelKeys, patchFault } from "../../contract/labels.ts";
 import { pollUntil } from "../../contract/polling.ts";
 import type {

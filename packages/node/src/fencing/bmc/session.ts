@@ -1,5 +1,5 @@
 /** A login at a management processor. It begins with the first request, is renewed when it has expired, and ends with `close`. */
-import { systemClock, type Clock } from "@aether/cloud/internal/http/clock";
+import { systemClock, type Clock } from "@aether/cloud/internal/contract/clock";
 import { Connection, type Endpoint, type Headers, type Reply, type Request } from "./connection.ts";
 import { quote } from "./quote.ts";
 

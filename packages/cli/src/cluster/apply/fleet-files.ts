@@ -13,8 +13,8 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { faultsFailure, readDocuments } from "./files.ts";
-import { planText, shownChange } from "./plan-text.ts";
+import { faultsFailure, readDocuments } from "../../metal/fleet-file/files.ts";
+import { planText, shownChange } from "../../metal/fleet-file/plan-text.ts";
 
 interface Files {
   readonly documents: readonly Document[];
@@ -136,7 +136,7 @@ function refuseUnfit({ file, tree }: Document, isAlone: boolean, call: Invocatio
 }
 
 async function applyClusterFile({ file }: Document, call: Invocation, shell: Shell): Promise<number> {
-  const { run: clusterApply } = await import("../../cluster/apply/apply.ts");
+  const { run: clusterApply } = await import("./apply.ts");
   const asCluster: Invocation = {
     ...call,
     text: (flag) => (flag === "config" ? file : call.text(flag)),

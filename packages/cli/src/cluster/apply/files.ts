@@ -10,7 +10,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import { workloadCommands } from "../../workloads/workload/commands.ts";
-import { run as applyDeclarations } from "./apply.ts";
+import { run as applyDeclarations } from "./fleet-files.ts";
 
 type Verb = "run" | "deploy";
 

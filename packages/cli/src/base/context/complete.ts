@@ -1,0 +1,16 @@
+import type { Invocation } from "../terminal/command.ts";
+import type { Shell } from "../terminal/shell.ts";
+import type { Api } from "./api.ts";
+import { connect } from "./connection.ts";
+
+/** How a completion reads: somebody waits at a TAB, so any member's rows will do. */
+export const quickly = { timeoutMs: 1_000, stale: true };
+
+export async function readNames(
+  call: Invocation,
+  shell: Shell,
+  read: (api: Api) => Promise<readonly string[]>,
+): Promise<readonly string[]> {
+  const connection = await connect(call, shell);
+  return await read(connection.api).finally(() => connection.close());
+}

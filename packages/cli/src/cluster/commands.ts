@@ -1,0 +1,47 @@
+import type { Domain } from "../base/terminal/command.ts";
+import { tokenCommands } from "./agent-token/commands.ts";
+import { agentHostCommands } from "./agent/host-commands.ts";
+import { agentCommands } from "./agent/commands.ts";
+import { applyCommand } from "./apply/commands.ts";
+import { backupCommands } from "./backup/commands.ts";
+import { cloudCommands } from "./cloud/commands.ts";
+import { clusterCommands } from "./cluster/commands.ts";
+import { hostCommands } from "./hosts/commands.ts";
+import { inventoryCommand } from "./inventory/commands.ts";
+import { logCommands } from "./log/commands.ts";
+import { nodeCommands } from "./node/commands.ts";
+import { settingCommands } from "./settings/commands.ts";
+import { upgradeCommands } from "./upgrade/commands.ts";
+import { commandsByMachine } from "../metal/machine/commands.ts";
+
+export const cluster: Domain = {
+  heading: "Cluster",
+  groups: [
+    { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
+    { path: ["node"], summary: "Members and agents, and their duty" },
+    { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
+    { path: ["agent", "token"], summary: "Tokens that let boxes join" },
+    { path: ["host"], summary: "Your own machines" },
+    { path: ["cloud"], summary: "Check cloud accounts and find forgotten machines" },
+    { path: ["setting"], summary: "Versioned values, replicated to every member" },
+    { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
+    { path: ["audit"], summary: "Verify that the log was not altered" },
+  ],
+  commands: [
+    ...clusterCommands,
+    ...upgradeCommands,
+    applyCommand,
+    ...nodeCommands,
+    ...commandsByMachine(nodeCommands),
+    inventoryCommand,
+    ...tokenCommands,
+    ...agentCommands,
+    ...agentHostCommands,
+    ...hostCommands,
+    ...cloudCommands,
+    ...settingCommands,
+    ...backupCommands,
+    ...logCommands,
+  ],
+  completion: { kinds: ["node", "agent", "setting", "commit"], load: () => import("./completion.ts") },
+};

@@ -1,0 +1,18 @@
+import type { Domain } from "../base/terminal/command.ts";
+import { deployCommands } from "./deploy/commands.ts";
+import { serviceCommands } from "./discovery/commands.ts";
+import { routeGroups, routeCommands } from "./ingress/commands.ts";
+import { scalingCommands } from "./scaling/commands.ts";
+
+export const delivery: Domain = {
+  heading: "Delivery",
+  groups: [
+    { path: ["app"], summary: "Applications: their services, deployments and size" },
+    { path: ["app", "deployment"], summary: "The record of each deployment" },
+    ...routeGroups,
+    { path: ["service"], summary: "How workloads are found: DNS names and addresses" },
+    { path: ["service", "feed"], summary: "Copies of the services in a DNS zone or in Consul" },
+  ],
+  commands: [...deployCommands, ...scalingCommands, ...routeCommands, ...serviceCommands],
+  completion: { kinds: ["app", "workload"], load: () => import("./completion.ts") },
+};

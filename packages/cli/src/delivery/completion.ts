@@ -1,0 +1,19 @@
+import type { Api } from "../base/context/api.ts";
+import { quickly, readNames } from "../base/context/complete.ts";
+import { allItems } from "../base/context/list-items.ts";
+import { orNull, workloadsRoute } from "../base/placement/read.ts";
+import type { Complete } from "../base/terminal/command.ts";
+import { completedNames, readServices } from "./deploy/targets.ts";
+
+export const complete: Complete = (kind, prefix, call, shell) =>
+  kind === "app" ? completedNames(call, shell, quickly.timeoutMs) : readNames(call, shell, (api) => workloadNames(api, prefix));
+
+/** Services stand for their releases. Of those, the removed ones are left out; other removed workloads can be recovered. */
+async function workloadNames(api: Api, prefix: string): Promise<readonly string[]> {
+  const [{ items }, services] = await Promise.all([
+    allItems(api, workloadsRoute, { ...quickly, prefix, where: { removed: "true" } }),
+    orNull(readServices(api, { ...quickly, prefix })),
+  ]);
+  const current = items.filter(({ name, state }) => state !== "removed" || !/-r\d+$/.test(name));
+  return [...new Set([...(services ?? []), ...current].map(({ name }) => name))].toSorted();
+}

@@ -1,0 +1,12 @@
+import type { Domain } from "../base/terminal/command.ts";
+import { fleetFileGroups, fleetFileCommands } from "./fleet-file/commands.ts";
+import { imageGroups, imageCommands } from "./image/commands.ts";
+import { labGroup, labCommands } from "./lab/commands.ts";
+import { machineGroups, machineCommands } from "./machine/commands.ts";
+
+export const metal: Domain = {
+  heading: "Metal",
+  groups: [...machineGroups, ...fleetFileGroups, ...imageGroups, labGroup],
+  commands: [...machineCommands, ...fleetFileCommands, ...imageCommands, ...labCommands],
+  completion: { kinds: ["machine", "class", "profile", "disk-policy", "network"], load: () => import("./completion.ts") },
+};

@@ -1,0 +1,16 @@
+import type { Domain } from "../base/terminal/command.ts";
+import { alertGroups, alertCommands } from "./alerts/commands.ts";
+import { dashboardCommands } from "./dashboard/commands.ts";
+import { otlpCommands } from "./otlp/commands.ts";
+
+export const monitoring: Domain = {
+  heading: "Monitoring",
+  groups: [
+    ...alertGroups,
+    { path: ["dashboard"], summary: "See the fleet in a browser" },
+    { path: ["dashboard", "session"], summary: "Browsers that are signed in, and unused links" },
+    { path: ["otlp"], summary: "Send metrics to an OpenTelemetry collector" },
+  ],
+  commands: [...dashboardCommands, ...alertCommands, ...otlpCommands],
+  completion: { kinds: ["alert", "alert-rule", "receiver"], load: () => import("./completion.ts") },
+};

@@ -1,0 +1,13 @@
+import type { Domain } from "../base/terminal/command.ts";
+import { volumeCommands } from "./volume/commands.ts";
+
+export const storage: Domain = {
+  heading: "Storage",
+  groups: [
+    { path: ["volume"], summary: "Data that outlives instances" },
+    { path: ["volume", "backup"], summary: "Copies of a volume in a repository" },
+    { path: ["volume", "job"], summary: "Snapshots, backups and restores under way" },
+  ],
+  commands: [...volumeCommands],
+  completion: { kinds: ["volume"], load: () => import("./completion.ts") },
+};
