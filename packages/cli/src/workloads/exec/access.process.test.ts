@@ -213,7 +213,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     const agent = operator.instances("agent-instances").find(({ name }) => name === node)?.process;
     if (!agent) throw new Error(`no agent runs as ${node}`);
     process.kill(agent.pid, "SIGSTOP");
-    await sh(`aether node revoke ${node}`);
+    await sh(`aether node revoke ${node} --yes`);
     // Sooner than silence would end it.
     await expect.poll(() => command.process.exitCode, { timeout: 20_000 }).toBe(exit.notReady);
     process.kill(agent.pid, "SIGCONT");
