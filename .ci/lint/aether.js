@@ -239,7 +239,7 @@ const noCopiesRule = {
         for (const { index } of sourceCode.text.matchAll(pattern)) {
           context.report({
             loc: sourceCode.getLocFromIndex(index),
-            message: `use ${name}: see "Shared functions" in docs/internals/layers.md`,
+            message: `use ${String(name)}: see "Shared functions" in docs/internals/layers.md`,
           });
         }
       }

@@ -3,7 +3,7 @@ import type { DeviceFaults } from "../disk/device.ts";
 import type { NetworkFaults } from "../net/network.ts";
 import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./agents.ts";
 import { forAlerts } from "./monitoring.ts";
-import { withEverything } from "../plan-everything.ts";
+import { withEverything } from "./everything.ts";
 import { besideFences, drawFences, fenceFaultKinds, type FencesPlan } from "./fencing.ts";
 import { outageFaultKinds, withOutages, type OutagesPlan } from "./outages.ts";
 import { withUpgrade, type UpgradePlan } from "./upgrade.ts";

@@ -1,7 +1,7 @@
 /** What the profile `everything` adds to a run with outages: bare machines, backups and restores. */
-import type { AgentsPlan } from "./plan/agents.ts";
-import { drawMachines } from "./plan/metal.ts";
-import { makeStream } from "./world/stream.ts";
+import type { AgentsPlan } from "./agents.ts";
+import { drawMachines } from "./metal.ts";
+import { makeStream } from "../world/stream.ts";
 
 type Off = (kind: Parameters<Parameters<typeof drawMachines>[1]>[0] | "backup" | "restore", value: number) => number;
 
