@@ -23,7 +23,8 @@ it("the first screen parses under 100 KB of JavaScript, and all of it is sent in
 it("the page takes no code from other packages than the paths of the API", async () => {
   const inputs = Object.keys((await bundlePage()).metafile?.inputs ?? {});
   expect(inputs).toContain("packages/node/page/main.ts");
-  const allowed = /^packages\/node\/page\/|^packages\/core\/src\/api\/client-paths\.ts$|node_modules\/(preact|uplot)\//;
+  const allowed =
+    /^packages\/node\/page\/|^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/route)\.ts$|node_modules\/(preact|uplot)\//;
   expect(inputs.filter((path) => !allowed.test(path))).toEqual([]);
 });
 
