@@ -42,6 +42,7 @@ export class Evacuation {
     if (before === 0) return undefined;
     const carried = await readCarried(this.#api, this.#node);
     const here = new Set(carried.instances.filter(({ state }) => state !== "unknown").map(({ placement }) => placement));
+    // Only `detailedMax` workloads are read in a round, so instances that have left the node come first.
     const goneFirst = [...this.#open.keys()].toSorted((a, b) => Number(here.has(a.placement)) - Number(here.has(b.placement)));
     for (const [name, instances] of [...Map.groupBy(goneFirst, ({ workload }) => workload)].slice(0, detailedMax)) {
       const workload = await orNull(readWorkload(this.#api, name));

@@ -41,7 +41,10 @@ export const BackupFailed = defineEvent({ type: "BackupFailed", v: 1, level: 1, 
 
 export const pushed = { commit: CommitId, remote: diagnostic(1_024) } as const;
 export const BackupPushed = defineEvent({ type: "BackupPushed", v: 1, level: 1, fields: pushed });
-/** The same where the remote lacks what our history was cut from: there the commit has other ancestors, and so another name, `as`. */
+/**
+ * As BackupPushed, after the local repository has dropped old commits that the remote never had. On the remote the backup then has other
+ * ancestors, and so another commit id: `as`.
+ */
 export const BackupPushedAs = defineEvent({ type: "BackupPushedAs", v: 1, level: 2, fields: { ...pushed, as: CommitId } });
 
 export const pushFailed = {

@@ -174,7 +174,7 @@ function approve(tx: MachineTx, asked: Asked): Decision {
     if (!isHeard(tx)) return illegal(tx, `its agent is not heard: boot it from its disk, or: aether machine reinstall ${tx.id}`);
     returnToService(tx, "");
   }
-  const refusal = choose(tx, asked);
+  const refusal = chooseClass(tx, asked);
   if (refusal !== null) return refusal;
   if (beforePlan.includes(tx.row.phase) || isDuplicate || clash !== null || hardwareChanged)
     tx.add(events.MachineApproved.of(tx.id, { distinct: isDuplicate, cluster: tx.cluster }));
@@ -182,10 +182,10 @@ function approve(tx: MachineTx, asked: Asked): Decision {
 }
 
 /** Records class, pool and name, where they are given or where the machine has a node whose profile it keeps. */
-function choose(tx: MachineTx, asked: Asked, keeps = false): Rejection | null {
-  if (!keeps && (asked.class ?? asked.pool ?? asked.node) === undefined) return null;
+function chooseClass(tx: MachineTx, asked: Asked, keepsProfile = false): Rejection | null {
+  if (!keepsProfile && (asked.class ?? asked.pool ?? asked.node) === undefined) return null;
   const { assignment, choice: before } = tx.row;
-  const has = (keeps ? agentOf(tx)?.profile : undefined) ?? assignment ?? before;
+  const has = (keepsProfile ? agentOf(tx)?.profile : undefined) ?? assignment ?? before;
   const name = asked.class ?? has?.class;
   if (name === undefined) return reject("invalid", `machine ${tx.id} has no class yet`, "name one with --class");
   const resolved = resolveClass(tx.world, name);
@@ -242,7 +242,7 @@ function install(tx: MachineTx, asked: Asked): Decision {
     return reprovision(tx, "reinstall", asked);
   }
   const isAgain = !beforePlan.includes(phase);
-  const refusal = nodeRefusal(tx, "install", asked, false) ?? choose(tx, asked, isAgain && tx.row.serves);
+  const refusal = nodeRefusal(tx, "install", asked, false) ?? chooseClass(tx, asked, isAgain && tx.row.serves);
   if (refusal !== null) return refusal;
   const assigned = duplicateHold(tx) ?? assign(tx);
   if (isWait(assigned)) return blocked(tx, assigned);
@@ -272,7 +272,7 @@ function reprovision(tx: MachineTx, purpose: "reinstall" | "release" | "retire",
       : illegal(tx, "wait for the end of its wipe");
   const refusal =
     nodeRefusal(tx, purpose, asked, phase === "active" || phase === "draining") ??
-    (purpose === "reinstall" ? choose(tx, asked, true) : null);
+    (purpose === "reinstall" ? chooseClass(tx, asked, true) : null);
   if (refusal !== null) return refusal;
   const wipes = purpose === "reinstall" ? wipesOnInstall(tx) : wipesOnLeaving(tx);
   if (isWait(wipes)) return blocked(tx, wipes);
@@ -337,7 +337,7 @@ export function previewWipes(
   asked: Omit<Asked, "id">,
 ): readonly DiskWipe[] | Rejection {
   const refusal =
-    verb === "install" ? choose(tx, { ...asked, id: tx.id }, withNode.includes(tx.row.phase) || tx.row.serves) : null;
+    verb === "install" ? chooseClass(tx, { ...asked, id: tx.id }, withNode.includes(tx.row.phase) || tx.row.serves) : null;
   if (refusal !== null) return refusal;
   const wipes = verb === "install" ? wipesOnInstall(tx) : wipesOnLeaving(tx);
   return isWait(wipes) ? blocked(tx, wipes) : wipes;

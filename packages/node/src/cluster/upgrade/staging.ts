@@ -29,7 +29,10 @@ export function stageBundle(folder: ReleaseFolder, archive: string, id: string):
   });
 }
 
-/** Copies an installed release, so that there is a way back whatever becomes of the installation. `staged` lends what is the same or gone. */
+/**
+ * Copies an installed release, so that there is a way back whatever becomes of the installation. The `staged` release supplies the node
+ * binary if both have the same one, and the native modules that the installation no longer has.
+ */
 export function preserve(
   folder: ReleaseFolder,
   release: AetherRelease,

@@ -103,9 +103,9 @@ export class NodeNames {
     if (awaited === undefined) return undefined;
     const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
     this.#waitingSince.set(id, since);
-    return this.#o.clock.now() - since < waitMsMax[absent === undefined && !template.references ? "address" : "instance"]
-      ? awaited
-      : undefined;
+    // A missing address is worth the long wait only to a workload that has it in its command or variables.
+    const limitMs = absent !== undefined || template.references ? waitMsMax.instance : waitMsMax.address;
+    return this.#o.clock.now() - since < limitMs ? awaited : undefined;
   }
 
   /** Before each start. */
