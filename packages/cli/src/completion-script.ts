@@ -49,6 +49,11 @@ const offerFiles =
   `case "$word" in -*) ;; *) local IFS=$'\\n'; compopt -o filenames 2>/dev/null; ` +
   `COMPREPLY=($(compgen -f -- "$word")); return ;; esac`;
 
+function offerValue({ completion }: Flag): string {
+  const offer = completion === "file" ? `-f` : `-W "${candidates(completion)}"`;
+  return `COMPREPLY=($(compgen ${offer} -- "$word")); ${completion === "thing" ? `${noSpaceAfterSlash}; ` : ""}return ;;`;
+}
+
 /** No variable in it is named path: to zsh that is $PATH. */
 function bash(): string {
   const next = branches().map(({ at, words }) => `    ${JSON.stringify(at)}) words=${JSON.stringify(words.join(" "))} ;;`);
@@ -61,19 +66,13 @@ function bash(): string {
     const files = command.args.some(({ completion }) => completion === "file") ? `; ${offerFiles}` : "";
     return `    ${JSON.stringify(command.path.join(" "))}) flags="${flags.join(" ")}" words="${args}"${files} ;;`;
   });
-  const values = valueFlags().map((flag) => {
-    const after = flag.completion === "thing" ? `${noSpaceAfterSlash}; ` : "";
-    const offer = flag.completion === "file" ? `-f` : `-W "${candidates(flag.completion)}"`;
-    return `    ${namesOf(flag)}) COMPREPLY=($(compgen ${offer} -- "$word")); ${after}return ;;`;
-  });
-  // Two commands may have a flag of one name with different choices.
+  const values = valueFlags().map((flag) => `    ${namesOf(flag)}) ${offerValue(flag)}`);
+  // Two commands may have a flag of one name with different values: `--for` is a thing in one, and a time in another.
+  const usual = new Map(valueFlags().map((flag) => [flag.name, offerValue(flag)]));
   const choices = visible().flatMap(({ path, flags }) =>
     flags
-      .filter(({ completion }) => Array.isArray(completion))
-      .map(
-        ({ name, completion }) =>
-          `    "${path.join(" ")} --${name}") COMPREPLY=($(compgen -W "${candidates(completion)}" -- "$word")); return ;;`,
-      ),
+      .filter((flag) => flag.kind !== "switch" && offerValue(flag) !== usual.get(flag.name))
+      .map((flag) => `    "${path.join(" ")} --${flag.name}") ${offerValue(flag)}`),
   );
   const complete = visible().map((command) => JSON.stringify(command.path.join(" ")));
   // What stands right below a command that is a group as well: `dashboard session`.
