@@ -9,7 +9,7 @@ import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
 import type { AccessRequest } from "@aether/core/internal/workloads/exec/routes";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { pack } from "./pack.ts";
-import { readTar, tarEnd, tarHeader, tarTypes, type TarEntry } from "./tar.ts";
+import { readTar, tarEnd, tarHeader, tarTypes, type TarEntry } from "@aether/node/internal/host/tar";
 import { moveInto, unpack } from "./unpack.ts";
 
 let cwd = "";

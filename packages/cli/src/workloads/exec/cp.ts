@@ -12,7 +12,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { findCopied } from "./instances.ts";
 import { pack, type Tally } from "./pack.ts";
 import { openStream, type Stream } from "./stream.ts";
-import { BadArchive } from "./tar.ts";
+import { BadArchive } from "@aether/node/internal/host/tar";
 import { moveInto, unpack } from "./unpack.ts";
 
 type Remote = Awaited<ReturnType<typeof findCopied>> & { readonly path: string };

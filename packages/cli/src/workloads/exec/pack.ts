@@ -1,6 +1,6 @@
 /** For `aether cp`: packs a local file or folder into a tar stream, with the entry "item" as its root and a last entry "complete". */
 import { createReadStream, lstatSync, readdirSync, readlinkSync, statSync, type Stats } from "node:fs";
-import { byteName, nameBytes, padding, tarEnd, tarHeader, tarTypes, type TarEntry } from "./tar.ts";
+import { byteName, nameBytes, padding, tarEnd, tarHeader, tarTypes, type TarEntry } from "@aether/node/internal/host/tar";
 
 /** What a copy has done so far. */
 export interface Tally {

@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import type { Tally } from "./pack.ts";
-import { BadArchive, byteName, nameBytes, readTar, tarTypes } from "./tar.ts";
+import { BadArchive, byteName, nameBytes, readTar, tarTypes } from "@aether/node/internal/host/tar";
 
 /** The first entry becomes `root`, which must not exist. Every other entry must lie in a folder that this archive has created. */
 export async function unpack(archive: AsyncIterable<Buffer>, root: string, tally: Tally): Promise<void> {

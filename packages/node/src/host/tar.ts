@@ -97,7 +97,7 @@ export async function* readTar(
 
 const decodeField = (bytes: Buffer): string => bytes.toString("latin1").split("\0", 1)[0] ?? "";
 
-function parseHeader(header: Buffer): TarEntry {
+export function parseHeader(header: Buffer): TarEntry {
   const text = (at: number, width: number): string => decodeField(header.subarray(at, at + width));
   const number = (at: number, width: number): number =>
     header[at] === 0x80 ? header.readUIntBE(at + width - 6, 6) : Number.parseInt(text(at, width), 8) || 0;
