@@ -208,6 +208,8 @@ const entries = [
   ["VolumeDetachOrdered", { noun: "volume", times: [] }],
   ["VolumeDelayed", { noun: "volume", times: [] }],
   ["VolumeDisowned", { noun: "volume", times: [] }],
+  ["VolumeAttachRefused", { noun: "volume", times: [] }],
+  ["VolumeReopened", { noun: "volume", times: [] }],
   ["VolumeRebound", { noun: "volume", times: [] }],
   ["VolumeJobRequested", { noun: "volume-job", times: [] }],
   ["VolumeJobDelayed", { noun: "volume-job", times: [] }],

@@ -106,9 +106,7 @@ function describeMigration({ migration, node }: InstanceShown, { spec: { onDrain
   if (migration === undefined) return undefined;
   if (migration.operation !== null) return going(`migrates; see: aether operation show ${migration.operation}`);
   const why = migration.blocker ?? migration.fault;
-  const since =
-    onDrain === "migrate" ? 'on_drain is "migrate"' : migration.rootDisk === "kept" ? "a stop loses its root disk" : null;
-  if (since !== null && why !== null)
-    return resting(`runs on, since ${since}, and cannot migrate: ${why}; to stop it: aether node drain ${node} --deadline 1m`);
+  if (migration.holdsUpDrain && why !== null)
+    return resting(`runs on, and cannot migrate: ${why}; to stop it: aether node drain ${node} --deadline 1m`);
   return onDrain === "stop" || migration.blocker !== null ? undefined : going("waits for its turn to migrate");
 }

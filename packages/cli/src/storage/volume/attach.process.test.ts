@@ -72,6 +72,13 @@ disk=/dev/$(echo $found | cut -d/ -f4); echo 3 >/proc/sys/vm/drop_caches; ${scri
     expect(await onDisk("two", "scratch", "mount -t ext4 $disk /mnt; cat /mnt/note")).toBe("by one");
   });
 
+  it("a volume whose driver the machine's node lacks is refused", async () => {
+    await aether("volume", "create", "tank", "--size", "4MiB", "--driver", "zfs");
+    const refused = { code: 4, stderr: expect.stringContaining("tank is not attached: one.0 cannot take it: n1: ") };
+    expect(await operator.run("volume", "attach", "tank", "one")).toMatchObject(refused);
+    await aether("volume", "remove", "tank", "--yes");
+  });
+
   it("a local and a shared disk migrate with their machine, which can give them up afterwards", async () => {
     await aether("volume", "create", "shelf", "--size", "4MiB", "--driver", "shared");
     await aether("volume", "attach", "shelf", "two");

@@ -2,7 +2,7 @@ import { workloadOf } from "@aether/core/internal/workloads/placement/state";
 import { isStandalone } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { exit, usage } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
@@ -18,9 +18,16 @@ export const run: Run = (call, shell) =>
       what: `${instance} has ${id}`,
       withinMs: 120_000,
       hint: `the order stands; to take it back: aether volume detach ${id}`,
-      isReached: ({ standalone }) => ["attached", "reserved"].includes(standalone?.attachment?.state ?? ""),
+      isReached: ({ standalone }) =>
+        standalone?.refusal != null || ["attached", "reserved"].includes(standalone?.attachment?.state ?? ""),
     });
-    const { serial, attachment } = volume.standalone ?? {};
+    const { serial, attachment, refusal } = volume.standalone ?? {};
+    if (refusal != null)
+      throw new Failure(
+        exit.rejected,
+        `${id} is not attached: ${refusal}`,
+        "set up its driver on that node, or use another driver",
+      );
     const texts: Readonly<Record<string, string>> = {
       attached: `${id} is attached to ${instance}`,
       reserved: `${instance} is not running, and gets ${id} at its next start`,

@@ -21,6 +21,7 @@ export const run: Run = (call, shell) =>
       volume: id,
       state: stateText(volume),
       waits: volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? "",
+      refused: volume.standalone?.refusal ?? "",
       node,
       serial: volume.standalone?.serial ?? "",
       epoch: volume.standalone?.attachment?.epoch ?? "",

@@ -74,12 +74,11 @@ function cutOffText({ name, spec, instances }: WorkloadShown): string {
 export function migrationText({ spec: { onDrain }, instances }: WorkloadShown): string {
   const groups = Map.groupBy(instances, ({ migration, state }) => {
     if (migration === undefined || state !== "running") return "";
-    const { operation, blocker, fault, rootDisk } = migration;
+    const { operation, blocker, fault, holdsUpDrain, rootDisk } = migration;
     const stop = `stops it${rootDisk === "lost" ? ", and its root disk is lost" : ""}`;
     if (operation !== null) return `under way; see: aether operation show ${operation}`;
-    if (blocker !== null)
-      return `not possible: ${blocker}; a drain ${onDrain === "migrate" || rootDisk === "kept" ? "waits" : stop}`;
-    const otherwise = onDrain === "stop" ? `, but a drain ${stop}` : rootDisk === "lost" ? `; if it fails, a drain ${stop}` : "";
+    if (blocker !== null) return `not possible: ${blocker}; a drain ${holdsUpDrain ? "waits" : stop}`;
+    const otherwise = onDrain === "stop" ? `, but a drain ${stop}` : holdsUpDrain ? "" : `; if it fails, a drain ${stop}`;
     return `possible${otherwise}${fault === null ? "" : `; the last one has failed: ${fault}`}`;
   });
   return groupText(groups);

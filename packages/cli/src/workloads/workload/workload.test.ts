@@ -83,9 +83,8 @@ it.each<[Bid, string]>([
 });
 
 const cannotMigrate = `cannot migrate: no room; to stop it: aether node drain ${instance().node} --deadline 1m`;
-const machine = (migration: object, onDrain?: "migrate"): Partial<WorkloadShown> => ({
-  spec: specOf(onDrain && { onDrain }),
-  instances: [{ ...instance(), migration: { operation: null, blocker: null, fault: null, ...migration } }],
+const machine = (migration: object): Partial<WorkloadShown> => ({
+  instances: [{ ...instance(), migration: { operation: null, blocker: null, fault: null, holdsUpDrain: true, ...migration } }],
 });
 
 it.each<[Partial<WorkloadShown>, string, boolean]>([
@@ -94,8 +93,7 @@ it.each<[Partial<WorkloadShown>, string, boolean]>([
   [{ type: "job" }, "runs to its end", true],
   [machine({ operation: "0000000a" }), "migrates; see: aether operation show 0000000a", true],
   [machine({}), "waits for its turn to migrate", true],
-  [machine({ fault: "no room" }, "migrate"), `runs on, since on_drain is "migrate", and ${cannotMigrate}`, false],
-  [machine({ fault: "no room", rootDisk: "kept" }), `runs on, since a stop loses its root disk, and ${cannotMigrate}`, false],
+  [machine({ fault: "no room" }), `runs on, and ${cannotMigrate}`, false],
 ])("a drain says once why an instance stays: %j", async (shown, words, busy) => {
   const told: string[] = [];
   const api = { call: async () => workload({ instances: [instance()], ...shown }) } as unknown as Api;
@@ -115,10 +113,9 @@ it("a .jar in place of the workload file gets the line that runs it", async () =
 it.each<[Partial<WorkloadShown>, string]>([
   [machine({}), "possible"],
   [machine({ fault: "no room" }), "possible; the last one has failed: no room"],
-  [machine({ blocker: "it has stay = true" }), "not possible: it has stay = true; a drain stops it"],
-  [machine({ blocker: "it has snapshots" }, "migrate"), "not possible: it has snapshots; a drain waits"],
-  [machine({ blocker: "it has snapshots", rootDisk: "kept" }), "not possible: it has snapshots; a drain waits"],
-  [machine({ rootDisk: "lost" }), "possible; if it fails, a drain stops it, and its root disk is lost"],
+  [machine({ blocker: "it has stay = true", holdsUpDrain: false }), "not possible: it has stay = true; a drain stops it"],
+  [machine({ blocker: "it has snapshots" }), "not possible: it has snapshots; a drain waits"],
+  [machine({ rootDisk: "lost", holdsUpDrain: false }), "possible; if it fails, a drain stops it, and its root disk is lost"],
 ])("`workload show` says beforehand whether a machine can migrate: %#", (shown, words) => {
   expect(migrationText(workload(shown))).toBe(words);
 });

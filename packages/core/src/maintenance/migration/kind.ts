@@ -14,6 +14,7 @@ import { PlacementMigrationFailed } from "../../workloads/placement/events.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
 import {
   currentFault,
+  hasKeptCopy,
   holdOf,
   migrationKind,
   volumesOfPlacement,
@@ -151,6 +152,8 @@ function recordFault(world: World, { id, spec }: { id: string; spec: MigrationSp
   const why = world.get(migrations, id)?.row.why || (world.get(operations, id)?.row.stopped?.why ?? "it was skipped");
   const before = currentFault(world, source)?.failures ?? 0;
   // A person who cancels or skips a migration does not ask for the machine to be stopped.
-  const failures = as === "cancelled" || as === "completed" ? 0 : before + Number(spec.cause === "drain");
+  const isCalledOff = as === "cancelled" || as === "completed";
+  // Nor does one who then removes the kept copy that has barred a node.
+  const failures = isCalledOff || hasKeptCopy(world, source) ? 0 : before + Number(spec.cause === "drain");
   return [PlacementMigrationFailed.of(spec.placement, { why: why.replace(`${spec.from}: `, ""), failures })];
 }

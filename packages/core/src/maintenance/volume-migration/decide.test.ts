@@ -11,6 +11,7 @@ import { volumeMigrations } from "../../storage/migration/state.ts";
 import { VolumeBound, VolumeCreated, VolumeLeftoversReported } from "../../storage/volume/events.ts";
 import { VolumeMoved, VolumeReleased, VolumeReplicaAssigned, VolumeUsed } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { volumeView } from "../../storage/volume/view.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { bidVersion } from "../../workloads/bid/protocol.ts";
 import { localVolume, machineTemplate } from "../../workloads/migration/testing/machine.ts";
@@ -234,6 +235,25 @@ describe("a volume's migration", () => {
     bench.seal({ storage: { driver: "shared" } });
     expect([bench.volume?.driver, bench.world.by(volumes, "view", "a3")]).toEqual(["shared", []]);
   });
+
+  it.for(["stopping", "sealing"] as const)(
+    "from shared storage aborts when its source is lost in %s, and another node may open the data",
+    (phase) => {
+      const bench = new Bench({ singleton: true, volumes: [{ ...localVolume, driver: "shared" }] });
+      expect(bench.request({ to: "a2", storage: { driver: "folder" }, cold: true })).toBe("");
+      bench.say("source", { state: "copied" });
+      if (phase === "sealing") for (const step of ["deliver", "report"] as const) bench[step]("a1");
+      bench.contact("a1", "suspected");
+      bench.step();
+      expect(bench.move?.phase).toBe(phase);
+      bench.contact("a1", "lost");
+      bench.step();
+      expect([bench.move?.phase, bench.move?.why]).toEqual(["aborted", "a1 is lost"]);
+      if (phase !== "sealing") return;
+      expect([bench.plan.vacancies, bench.volume?.reopened]).toMatchObject([[{ node: undefined }], [id]]);
+      expect(volumeView.render(bench.volume!, 6, bench.world)).toMatchObject({ reopened: [id] });
+    },
+  );
 
   it("is refused while its own node has set data aside, since that would do so with the kept copy too", () => {
     const bench = new Bench();

@@ -9,6 +9,7 @@
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
+import { isProven } from "../../fencing/fence/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -25,7 +26,7 @@ import {
   volumeMigrations,
   type VolumeMigrationRow,
 } from "../../storage/migration/state.ts";
-import { VolumeMigrated, VolumeRebound } from "../../storage/volume/events.ts";
+import { VolumeMigrated, VolumeRebound, VolumeReopened } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { PlacementStopOrdered, PlacementVolumeRebound } from "../../workloads/placement/events.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
@@ -98,13 +99,15 @@ export function reviewMove(world: World, id: string, row: VolumeMigrationRow, no
 const hasLeft = (world: World, row: VolumeMigrationRow, role: MoveRole): boolean =>
   findCandidate(world, row[role].node)?.incarnation !== row[role].incarnation;
 
+const isLost = (world: World, row: VolumeMigrationRow, role: MoveRole): boolean =>
+  world.get(agents, row[role].node)?.row.contact === "lost" || isProven(world, row[role].node, row[role].incarnation);
+
 const stopOrders = (users: readonly Placement[]): readonly DomainEvent[] =>
   users.flatMap(({ id, row }) => (isActive(row) ? PlacementStopOrdered.of(id, { reason: "moved" }) : []));
 
 function proceed(world: World, id: string, row: VolumeMigrationRow): readonly DomainEvent[] {
   const [{ source, target, phase, mode }, users, why] = [row, findUsers(world, row.volumes), findObstacle(world, id, row)];
-  const abort = (reason: string) => [events.VolumeMigrationAborted.of(id, { why: reason })];
-  if (why !== null) return abort(why);
+  if (why !== null) return abort(world, id, row, why);
   if (phase === "copying" && source.report?.state !== "copied") return [];
   if (phase !== "sealing" && (mode === "mirror" || users.length === 0)) return [events.VolumeMigrationSealOrdered.of(id, {})];
   if (phase !== "sealing")
@@ -113,7 +116,7 @@ function proceed(world: World, id: string, row: VolumeMigrationRow): readonly Do
   const { digest } = source.report;
   const advice = "check both nodes' disks and memory, and that its agent may give files their owners";
   if (digest === undefined || digest !== target.report.digest)
-    return abort(`the checksums of the copy on ${target.node} differ from those of the source; ${advice}`);
+    return abort(world, id, row, `the checksums of the copy on ${target.node} differ from those of the source; ${advice}`);
   return commit(world, id, row, digest);
 }
 
@@ -127,7 +130,11 @@ function findObstacle(world: World, id: string, row: VolumeMigrationRow): string
     if (hasLeft(world, row, role)) return `${row[role].node} has left the cluster`;
   }
   // Silence only delays a copy. But an instance that is stopped for it must not wait for a node that may never come back.
-  if (phase !== "copying" && world.get(agents, target.node)?.row.contact === "lost") return `${target.node} is lost`;
+  if (phase !== "copying" && isLost(world, row, "target")) return `${target.node} is lost`;
+  // Shared data needs no source, so its instance can start on another node. A source that has sealed has done its part.
+  const isHeldUp = (phase !== "copying" || mode === "cold") && source.report?.state !== "sealed";
+  if (isHeldUp && row.volumes.every(({ from }) => isShared(from.driver)) && isLost(world, row, "source"))
+    return `${source.node} is lost`;
   for (const move of row.volumes) {
     const volume = world.get(volumes, move.id);
     const isSame =
@@ -157,7 +164,13 @@ function recover(world: World, id: string, row: VolumeMigrationRow): readonly Do
       ...commit(world, id, row, report.digest),
     ];
   const mayAbort = isSettled(world) && (isHeard || !isResponding(world, node, incarnation));
-  return mayAbort ? [events.VolumeMigrationAborted.of(id, { why: "the cluster was recovered" })] : [];
+  return mayAbort ? abort(world, id, row, "the cluster was recovered") : [];
+}
+
+/** Any node may get a shared volume next, and only the two sides see the migration. */
+function abort(world: World, id: string, row: VolumeMigrationRow, why: string): readonly DomainEvent[] {
+  const shared = row.volumes.filter((each) => isShared(each.from.driver) && world.get(volumes, each.id) !== undefined);
+  return [events.VolumeMigrationAborted.of(id, { why }), ...shared.map((each) => VolumeReopened.of(each.id, { migration: id }))];
 }
 
 function commit(world: World, id: string, row: VolumeMigrationRow, digest: string): readonly DomainEvent[] {

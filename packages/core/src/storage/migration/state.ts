@@ -7,6 +7,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch, Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { noReservation, plus, roomSums, type Reservation } from "../../workloads/bid/protocol.ts";
+import { spareHolders } from "../../workloads/migration/state.ts";
 import { roomFor } from "../../workloads/spec/storage.ts";
 import type { Receipt, VolumeMigrationBegun, VolumeMigrationEvent } from "./events.ts";
 import { isUndecided, moveRoles, volumeMigrationNoun, type MovePhase, type MoveRole } from "./protocol.ts";
@@ -67,6 +68,12 @@ export const openMoveOf = (world: World, volume: string): VolumeMigration | unde
 /** The nodes that make, or keep, a spare copy of the volume. Another copy must not be put there. */
 export const spareCopyHolders = (world: World, volume: string): readonly string[] =>
   world.by(volumeMigrations, "volume", volume).flatMap(({ row }) => sparesOf(row));
+
+/** The same for migrations of both kinds, a volume's and a machine's. */
+export const allCopyHolders = (world: World, volume: string): readonly string[] => [
+  ...spareHolders(world, "volume", volume),
+  ...spareCopyHolders(world, volume),
+];
 
 /** The roles of this very host, also after it has released the migration. */
 export function rolesOf(world: World, row: VolumeMigrationRow, node: string): readonly MoveRole[] {

@@ -55,6 +55,21 @@ describe("a standalone volume", () => {
     expect(bench.show()).toBeUndefined();
   });
 
+  it.for([{}, { node: "a1" }])("is refused by a machine whose node lacks its driver (%j)", (fields) => {
+    const bench = AttachmentBench.of();
+    const attach = () => [bench.ask("AttachVolume", "disk", { instance: "db.0" }), bench.settle()];
+    bench.lacks = { "driver:zfs": "zfs is not installed" };
+    bench.ask("CreateVolume", "disk", { sizeBytes, driver: "zfs", ...fields });
+    attach();
+    expect(bench.show()?.standalone).toMatchObject({
+      attachment: null,
+      refusal: "db.0 cannot take it: a1: zfs is not installed",
+    });
+    bench.lacks = {};
+    attach();
+    expect(bench.show()?.standalone).toMatchObject({ attachment: { state: "attached" }, refusal: null });
+  });
+
   it("counts for its tenant, who alone sees it", () => {
     const bench = AttachmentBench.of();
     const [shop, blog] = [

@@ -6,7 +6,6 @@ import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { plus } from "../../workloads/bid/protocol.ts";
-import { spareHolders } from "../../workloads/migration/state.ts";
 import { poolOf } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { quotaExcess, sumAccount } from "../../workloads/scheduler/ledger.ts";
@@ -14,7 +13,7 @@ import { storageKey, type Storage } from "../../workloads/spec/storage.ts";
 import { locationFaults } from "../../workloads/spec/volume-rules.ts";
 import { storageRefusal } from "../../workloads/tenant/policy.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { spareCopyHolders } from "../migration/state.ts";
+import { allCopyHolders } from "../migration/state.ts";
 import { CreateVolume } from "./commands.ts";
 import { VolumeCreated, VolumeLocated } from "./events.ts";
 import { volumes, type Volume } from "./state.ts";
@@ -47,8 +46,7 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
 /** Workloads and volumes of one name have one tenant. A migration's source would delete the new volume with its copy of the old. */
 function nameRefusal(world: World, id: string, tenant: string | null): Rejection | null {
   const owners = [...world.by(volumes, "name", id).map(({ row }) => row), ...[world.get(workloads, id)?.row.spec ?? []].flat()];
-  const holders = [...spareHolders(world, "volume", id), ...spareCopyHolders(world, id)];
-  const isHeld = world.get(volumes, id) === undefined && holders.length > 0;
+  const isHeld = world.get(volumes, id) === undefined && allCopyHolders(world, id).length > 0;
   return isHeld || owners.some((each) => (each.tenant ?? null) !== tenant)
     ? reject("conflict", `the name ${id} is taken`, "choose another")
     : null;

@@ -21,7 +21,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { instanceOf, spareHolders } from "../../workloads/migration/state.ts";
+import { instanceOf } from "../../workloads/migration/state.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
@@ -37,7 +37,7 @@ import { isResponding, estimateLossMs, promotionRefusal, userOfVolume } from "..
 import { findRival } from "../../workloads/scheduler/volume-rival.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
-import { spareCopyHolders } from "../migration/state.ts";
+import { allCopyHolders } from "../migration/state.ts";
 
 export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
 
@@ -188,7 +188,7 @@ function assignReplica(
   const eligible = Object.entries(bids).flatMap(([node, bid]) => {
     const candidate = findCandidate(world, node);
     // A node that has a migration's copy of the volume must not get another.
-    if ([...spareHolders(world, "volume", volume.id), ...spareCopyHolders(world, volume.id)].includes(node)) return [];
+    if (allCopyHolders(world, volume.id).includes(node)) return [];
     if (node === primary || candidate === undefined || ineligibility(candidate, constraints) !== null) return [];
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
     const { profile, incarnation } = candidate;

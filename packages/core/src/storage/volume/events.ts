@@ -100,12 +100,16 @@ export const InstanceName = matching(/^[a-z][a-z0-9-]{0,39}\.\d{1,4}$/, "an inst
 export const VolumeAttachOrdered = defineEvent({ ...sixth, type: "VolumeAttachOrdered", fields: { instance: InstanceName } });
 /** A placement that has it keeps it until `PlacementDiskReleased`, or its end. */
 export const VolumeDetachOrdered = defineEvent({ ...sixth, type: "VolumeDetachOrdered", fields: {} });
+/** The node of the instance lacks its driver, so the order to attach it is void. */
+export const VolumeAttachRefused = defineEvent({ ...sixth, type: "VolumeAttachRefused", fields: { why: Fault } });
 /** Why it does not get its node, or is not plugged in. Null: that is over. */
 export const VolumeDelayed = defineEvent({ ...sixth, type: "VolumeDelayed", fields: { why: Schema.NullOr(Fault) } });
 /** The last workload that used a standalone volume is purged. */
 export const VolumeDisowned = defineEvent({ ...sixth, type: "VolumeDisowned", fields: {} });
 /** A migration has copied it to this storage. Specs may go on naming the former one. */
 export const VolumeRebound = defineEvent({ ...sixth, type: "VolumeRebound", fields: { storage: VolumeStorage } });
+/** A migration of this shared volume is aborted. Its source may have closed the data, and may never be back to open it. */
+export const VolumeReopened = defineEvent({ ...sixth, type: "VolumeReopened", fields: { migration: text(64) } });
 
 export const volumeEvents = [
   VolumeBound,
@@ -134,6 +138,8 @@ export const volumeEvents = [
   VolumeDetachOrdered,
   VolumeDelayed,
   VolumeDisowned,
+  VolumeAttachRefused,
+  VolumeReopened,
   VolumeRebound,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

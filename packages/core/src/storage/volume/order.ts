@@ -11,6 +11,8 @@ export interface VolumeOrder extends Storage {
   readonly used?: boolean;
   /** Of a standalone volume that has one. Level 6. */
   readonly tenant?: string;
+  /** The aborted migrations whose note `closed` on shared storage is void. Level 6. */
+  readonly reopened?: readonly string[];
   /** Which nodes hold a volume that is or was replicated. Former primaries and replicas get this too. */
   readonly holders?: Holders;
 }

@@ -21,7 +21,7 @@ import { isShared, roomFor, storageKey } from "../../workloads/spec/storage.ts";
 import { volumeJobs } from "../job/state.ts";
 import { activePlacementsOf, busyRefusal } from "./attach.ts";
 import { PlaceVolume } from "./commands.ts";
-import { VolumeDelayed, VolumeMoved, VolumeReleased } from "./events.ts";
+import { VolumeAttachRefused, VolumeDelayed, VolumeMoved, VolumeReleased } from "./events.ts";
 import { unbound, volumes, type Volume } from "./state.ts";
 
 /** `outcome` follows if the node's bid meets the needs, and it has the room. */
@@ -41,6 +41,8 @@ export const placeRule = PlaceVolume.decidedBy((world, { id, needs, bids }) => {
   if (volume === undefined || step === null) return nothing;
   // The bid is for another step.
   if ("node" in step && !(Object.hasOwn(bids, step.node) && step.needs.every((need) => needs.includes(need)))) return nothing;
+  const refusal = "node" in step ? findRefusal(world, volume, step.node, bids[step.node]) : null;
+  if (refusal !== null) return { events: [VolumeAttachRefused.of(id, { why: refusal.slice(0, 500).toWellFormed() })] };
   const why = "waits" in step ? step.waits : "node" in step ? findLack(world, step, bids[step.node]) : null;
   const events = "node" in step ? step.outcome : "events" in step ? step.events : [];
   return { events: [...recordDelay(volume, why), ...(why === null ? events : [])] };
@@ -100,6 +102,14 @@ function lotOn(world: World, { id, row }: Volume, node: string, orders: readonly
     reservation: plus(noReservation, roomFor(row, row.node === unbound ? row.sizeBytes : 0)),
     outcome: [...(row.node === node ? [] : [VolumeMoved.of(id, { node })]), ...orders],
   };
+}
+
+/** No wait gives a node a driver. But one that has the volume has had its driver, and may only be importing its pool. */
+function findRefusal(world: World, { row }: Volume, node: string, bid: unknown): string | null {
+  if (row.attachedTo === undefined || row.node === node || !isBidAnswer(bid)) return null;
+  const [lack] = attachmentNeeds(row).flatMap((need) => bid.lacks[need] ?? []);
+  const isAwaited = activePlacementsOf(world, row.attachedTo).length > 0;
+  return lack !== undefined && isAwaited ? `${row.attachedTo} cannot take it: ${node}: ${lack}` : null;
 }
 
 function findLack(world: World, { node, pool, needs, reservation }: VolumeLot, bid: unknown): string | null {

@@ -48,7 +48,14 @@ export const VolumeShown = named(
     readers: Schema.optionalKey(Schema.Array(Text)),
     /** Of a standalone volume, whose `node` is empty until it has one. `delay`: why it has not got `requestedNode`. */
     standalone: Schema.optionalKey(
-      Schema.Struct({ serial: Text, requestedNode: TextOrNull, delay: TextOrNull, attachment: Schema.NullOr(AttachmentShown) }),
+      Schema.Struct({
+        serial: Text,
+        requestedNode: TextOrNull,
+        delay: TextOrNull,
+        /** Why the last order to attach it was refused. */
+        refusal: TextOrNull,
+        attachment: Schema.NullOr(AttachmentShown),
+      }),
     ),
     /** The copy that a migration makes, or that its source has kept. `keptUntil` is null until the full verification has passed. */
     spareCopy: Schema.optionalKey(

@@ -53,6 +53,7 @@ const showStandalone = (world: World, volume: Volume): NonNullable<VolumeShown["
   serial: serialOf(volume.id),
   requestedNode: volume.row.requestedNode ?? null,
   delay: (volume.row.node === unbound ? volume.row.delay : null) ?? null,
+  refusal: volume.row.refusal ?? null,
   attachment: showAttachment(world, volume),
 });
 

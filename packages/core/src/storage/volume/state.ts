@@ -20,15 +20,17 @@ import {
   type VolumeUse,
 } from "../../workloads/spec/storage.ts";
 
-export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options"> {
+export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;
-  /** These four are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
+  /** These five are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
   readonly created?: number;
   readonly requestedNode?: string | null;
   /** The instance that is to have it as a disk. */
   readonly attachedTo?: string;
   readonly delay?: string;
+  /** Why the last order to attach it was refused. */
+  readonly refusal?: string;
   /** The other workloads that mount it read-only. */
   readonly readers?: readonly string[];
   /** Where it was before migrations, the oldest first. A spec that names one of these means the volume where it is now. */
@@ -70,6 +72,7 @@ type AttachmentEvent = Extract<VolumeEvent, { type: `Volume${"Attach" | "Detach"
 
 const leftoversMax = 16;
 const formerlyMax = 16;
+const reopenedMax = 16;
 
 /** The `node` of a standalone volume that has none yet. */
 export const unbound = "";
@@ -153,6 +156,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       const formerly = [...(row.formerly ?? []), storageOf(row)].filter((each) => !isSamePlace(each, event.storage));
       return { ...withStorage(row, event.storage), formerly: formerly.slice(-formerlyMax) };
     }
+    case "VolumeReopened":
+      return { ...row, reopened: [...(row.reopened ?? []), event.migration].slice(-reopenedMax) };
     case "VolumeLocated": {
       const [{ options: _before, ...rest }, { location, options }] = [row, event];
       return { ...rest, location, ...(options !== undefined && { options }) };
@@ -164,6 +169,7 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     case "VolumeReadersChanged":
       return { ...row, readers: event.readers };
     case "VolumeAttachOrdered":
+    case "VolumeAttachRefused":
     case "VolumeDetachOrdered":
     case "VolumeDelayed":
     case "VolumeDisowned":
@@ -178,9 +184,10 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
 
 function evolveAttachment({ delay: _delay, ...row }: VolumeRow, event: AttachmentEvent): VolumeRow {
   if (event.type === "VolumeDelayed") return event.why === null ? row : { ...row, delay: event.why };
+  const { attachedTo: _attachedTo, refusal: _refusal, ...detached } = row;
+  if (event.type === "VolumeAttachRefused") return { ...detached, refusal: event.why };
   if (event.type === "VolumeAttachOrdered")
-    return { ...row, attachedTo: event.instance, workload: event.instance.slice(0, event.instance.indexOf(".")) };
-  const { attachedTo: _attachedTo, ...detached } = row;
+    return { ...detached, attachedTo: event.instance, workload: event.instance.slice(0, event.instance.indexOf(".")) };
   const { workload: _workload, ...disowned } = detached;
   return event.type === "VolumeDisowned" ? disowned : detached;
 }

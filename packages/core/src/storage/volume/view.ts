@@ -22,6 +22,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...storageOf(row),
       sizeBytes,
       used,
+      ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(hasHolders && { holders: { ...holdersOf(row), ...(level >= 4 && { reclaims: true }) } }),
     };

@@ -158,7 +158,7 @@ export const machineKeys = {
     is.choice("auto", "migrate", "stop"),
     '"migrate"',
     "auto",
-    "If it cannot [migrate](../guides/workloads/migration.md), `migrate` waits, and `auto` does to keep a root disk. `stop` stops it.",
+    "If it cannot [migrate](../guides/workloads/migration.md), `migrate` waits, and so does `auto`, with exceptions. `stop` stops it.",
   ),
 };
 

@@ -25,7 +25,7 @@ export function renderAssignment(world: World, row: PlacementRow): Assignment | 
   const { kept = [], leaving = [] } = Object.groupBy(row.disks ?? [], ({ unplug }) =>
     unplug === undefined ? "kept" : "leaving",
   );
-  const template = templateOf(world, { ...row, disks: kept });
+  const template = templateOf(world, leaving.length === 0 ? row : { ...row, disks: kept });
   if (row.ended !== null || template === undefined) return undefined;
   const isolation = tenant === null ? [] : isolationNeeds(world, workload, template);
   const unplugs = leaving.map(({ volume, index, unplug }) => ({ volume, index, force: unplug === "force" }));

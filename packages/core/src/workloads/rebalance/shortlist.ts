@@ -10,7 +10,7 @@ import type { Bidder } from "../scheduler/bidders.ts";
 import { findCandidate } from "../scheduler/eligibility.ts";
 import { isReady, type Workload } from "../scheduler/instances.ts";
 import { sumAccount } from "../scheduler/ledger.ts";
-import { keepsRootDisk, migrationNeeds, migrationOf, whyImmovable } from "../scheduler/migratable.ts";
+import { holdsUpDrain, migrationNeeds, migrationOf, whyImmovable } from "../scheduler/migratable.ts";
 import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 
@@ -47,7 +47,7 @@ export function shortlist(world: World, answers: Answers, now: number, liveOnly 
       if (workload === undefined || migrationOf(world, placement.id) !== undefined) continue;
       const { onDrain } = workload.row.spec;
       const isLive = onDrain !== "stop" && whyImmovable(world, placement) === null;
-      const mayStop = !liveOnly && onDrain !== "migrate" && !keepsRootDisk(world, workload);
+      const mayStop = !liveOnly && !holdsUpDrain(world, workload, placement.row);
       if (!isLive && !(mayStop && isMovable(world, placement.row))) continue;
       if (!settled.has(workload.id)) {
         rows += world.countBy(placements, "workload", workload.id);

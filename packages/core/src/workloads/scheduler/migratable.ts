@@ -8,7 +8,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing, operations, targets } from "../../maintenance/operation/state.ts";
 import { catalogs } from "../../storage/backup/state.ts";
-import { formatSnapshotRemoval } from "../../storage/vm-snapshot/state.ts";
+import { formatSnapshotRemoval, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { spareCopyHolders } from "../../storage/migration/state.ts";
 import { volumesOf, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { tallyText } from "../auction/reasons.ts";
@@ -35,7 +35,7 @@ export const migrationKind = "vm-migration";
 /** KubeVirt's defaults. Each migration can fill a node's link. */
 export const migrationsMax = { inCluster: 5, ofNode: 2 } as const;
 
-/** After so many failed migrations a drain stops the machine, unless its workload forbids that. */
+/** After so many failed migrations a drain stops the machine, unless it {@link holdsUpDrain}. */
 const failuresMax = 2;
 /** An agent reads the record from QEMU after it has reported the guest: at each start or arrival, and after its own restart. */
 const unrecorded = { why: "its node has not reported its machine type and CPU", patienceMs: 30_000 };
@@ -145,19 +145,24 @@ export const currentFault = (world: World, { node, migrationFault }: PlacementRo
     : undefined;
 
 /**
- * Whether a machine that cannot migrate runs on, since a stop would lose its root disk. It is stopped, as in 0.5.0, where nobody can have
- * expected a migration: if its workload is older than level 6 or has mounts, and uses nothing newer. So is a release of an application, which
- * each deployment replaces, and the machine of a tenant who may not hold up a drain.
+ * Whether a machine that cannot migrate runs on until a person stops it. It is stopped, as in 0.5.0, if it uses nothing newer, unless it is
+ * a new workload without mounts whose root disk that would lose. So is what never migrates, a release of an application, which each
+ * deployment replaces, and the machine of a tenant who may not hold up a drain.
  */
-export function keepsRootDisk(world: World, { row: { spec, created } }: Workload): boolean {
+export function holdsUpDrain(world: World, { row: { spec, created } }: Workload, row: PlacementRow): boolean {
   const { template, type, onDrain, service, tenant } = spec;
-  if (onDrain === "stop" || type !== "service" || service !== undefined || !hasScratchRoot(template)) return false;
-  if (template.vm?.engine !== "qemu" || template.stay === true) return false;
-  if (onDrain === "migrate") return true;
+  if (onDrain !== undefined) return onDrain === "migrate";
+  if (type !== "service" || service !== undefined || template.vm?.engine !== "qemu" || template.stay === true) return false;
   if (tenant !== undefined && world.get(tenants, tenant)?.row.policy?.stay !== true) return false;
+  if (needsLevel6Agent(withDisks(world, template, row.disks)) || hasKeptCopy(world, row)) return true;
+  if (volumesOfPlacement(world, row).some(({ id }) => world.countBy(vmSnapshots, "volume", id) > 0)) return true;
   const { featureLevel = 1, level6Index = 0 } = theCluster(world)?.row ?? {};
-  return needsLevel6Agent(template) || (featureLevel >= 6 && created > level6Index && template.mounts.length === 0);
+  return hasScratchRoot(template) && featureLevel >= 6 && created > level6Index && template.mounts.length === 0;
 }
+
+/** Whether a node keeps a former copy of one of its volumes, and so cannot take it. */
+export const hasKeptCopy = (world: World, row: PlacementRow): boolean =>
+  volumesOfPlacement(world, row).some(({ id }) => spareCopyHolders(world, id).length > 0);
 
 /** Whether the machine has a root disk that ends with its placement. */
 export const hasScratchRoot = ({ vm, image, volumes, resources }: Template): boolean =>
@@ -180,9 +185,9 @@ export function planDeparture(
   const fault = currentFault(world, row);
   const hasGivenUp = (fault?.failures ?? 0) >= failuresMax;
   const isRunning = row.report?.state.phase === "running";
-  // A guest that does not run has only its root disk to lose, which it has from its first start on.
+  // One that has never run has nothing to lose. Any other may only be between two boots.
   const hasRun = row.arrival !== undefined || (row.report !== null && (row.report.state.exit !== null || isRunning));
-  const mustRunOn = (onDrain === "migrate" && isRunning) || (hasRun && keepsRootDisk(world, workload));
+  const mustRunOn = hasRun && holdsUpDrain(world, workload, row);
   const why = whyImmovable(world, placement);
   if (why === unrecorded.why) {
     if (fault?.why !== why) return "explain";

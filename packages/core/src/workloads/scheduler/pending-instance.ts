@@ -2,7 +2,6 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { backoffMs } from "../../kernel/backoff.ts";
 import type { Reason } from "../auction/reasons.ts";
-import { spareHolders } from "../migration/state.ts";
 import { unprovenText } from "../placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
@@ -20,7 +19,7 @@ import { isExclusive, type Instance, type Workload } from "./instances.ts";
 import { isResponding, replicaAdvice } from "./volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { claimObstacle } from "./volume-claims.ts";
-import { spareCopyHolders } from "../../storage/migration/state.ts";
+import { allCopyHolders } from "../../storage/migration/state.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -111,10 +110,7 @@ export function findPendingInstance(
   // A node that has yet to delete a migration's copy of a purged volume would take that copy for the new one.
   const holders = spec.template.volumes
     .map((entry) => volumeIdOf(id, slot, entry))
-    .flatMap((each) => [
-      ...spareHolders(world, "volume", each),
-      ...(world.get(volumes, each) ? [] : spareCopyHolders(world, each)),
-    ]);
+    .flatMap((each) => ((world.get(volumes, each)?.row.node ?? unbound) === unbound ? allCopyHolders(world, each) : []));
   return {
     slot,
     serial: (last?.row.serial ?? 0) + 1,

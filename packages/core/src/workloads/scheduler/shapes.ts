@@ -44,6 +44,8 @@ export const InstanceShown = named(
         operation: TextOrNull,
         blocker: TextOrNull,
         fault: TextOrNull,
+        /** A drain that cannot migrate it waits, and does not stop it. */
+        holdsUpDrain: Schema.Boolean,
         /** Of a root disk that is no volume, if a drain cannot migrate the machine. `kept`: the drain waits. */
         rootDisk: Schema.optionalKey(Schema.Literals(["kept", "lost"])),
       }),

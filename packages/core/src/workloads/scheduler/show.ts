@@ -12,7 +12,7 @@ import { overdueSince, templateAt, wantsInstances, workloads } from "../workload
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isReady, type Workload } from "./instances.ts";
-import { hasScratchRoot, keepsRootDisk, migrationOf, whyImmovable } from "./migratable.ts";
+import { hasScratchRoot, holdsUpDrain, migrationOf, whyImmovable } from "./migratable.ts";
 import { planWorkload, type Plan } from "./plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 import { showNic } from "../network/show.ts";
@@ -58,9 +58,10 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
   const { id, row } = placement;
   if (workload.row.spec.template.kind !== "vm" || row.ended !== null) return {};
   const [operation, fault] = [migrationOf(world, id) ?? null, row.migrationFault?.why ?? null];
-  const rootDisk = keepsRootDisk(world, workload) ? "kept" : "lost";
+  const holds = holdsUpDrain(world, workload, row);
+  const rootDisk = holds ? "kept" : "lost";
   const root = hasScratchRoot(workload.row.spec.template) ? ({ rootDisk } as const) : {};
-  return { migration: { operation, blocker: whyImmovable(world, placement), fault, ...root } };
+  return { migration: { operation, blocker: whyImmovable(world, placement), fault, holdsUpDrain: holds, ...root } };
 }
 
 export function summariseWorkload(

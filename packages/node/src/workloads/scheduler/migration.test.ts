@@ -1,12 +1,19 @@
 /** Live migrations under the leader's real controllers. The rules' races are in core/src/maintenance/migration. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { holderOf } from "@aether/core/internal/maintenance/operation/state";
+import { VolumeSnapshotsListed } from "@aether/core/internal/storage/backup/events";
+import { VmSnapshotForgotten, VmSnapshotTaken } from "@aether/core/internal/storage/vm-snapshot/events";
+import {
+  VolumeMigrationBegun,
+  VolumeMigrationCommitted,
+  VolumeMigrationNodeLeft,
+} from "@aether/core/internal/storage/migration/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { localVolume, machineRecord, machineTemplate } from "@aether/core/internal/workloads/migration/testing/machine";
 import { placements, type Placement } from "@aether/core/internal/workloads/placement/state";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
-import { keepsRootDisk } from "@aether/core/internal/workloads/scheduler/migratable";
+import { holdsUpDrain } from "@aether/core/internal/workloads/scheduler/migratable";
 import { leavesBeforeSwitch } from "@aether/core/internal/workloads/scheduler/plan";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -25,7 +32,8 @@ async function withMachine(spec: Partial<WorkloadSpec> = {}, template: Partial<T
 
 const migrate = (m: MachineMarket, placement: string, more = {}) =>
   m.order("MigrateInstance", "0000000a", { placement, ...more });
-/** Its root disk is a shared volume, so a drain may stop it. */
+/** 0.5.0 could declare these, and their root disks are volumes, so a drain may stop them. */
+const local = { volumes: [{ ...localVolume, path: "/" }] } as const;
 const lasting = { singleton: true, volumes: [{ ...localVolume, path: "/", driver: "shared" }] } as const;
 const stops = (m: MachineMarket) => m.events("PlacementStopOrdered");
 
@@ -170,17 +178,76 @@ it("a drain loses no root disk until a person gives it a deadline", async () => 
   expect(isEvacuating()).toBe(false);
 });
 
+it("a drain waits for a machine with a snapshot, says why, and migrates it when that is removed", async () => {
+  const { m } = await withMachine({}, local);
+  const [disk, id, { template }] = ["db.0.data", "db.0.before", specOf({}, machineTemplate)];
+  m.apply([
+    VolumeSnapshotsListed.of(disk, {
+      node: "a1",
+      snapshots: [{ name: "before", at: 1, consistency: "stopped", scheduled: false }],
+    }),
+    VmSnapshotTaken.of(id, {
+      takenAt: 1,
+      tenant: null,
+      disks: [disk],
+      template,
+      capture: { consistency: "stopped", pauseMs: 0 },
+    }),
+  ]);
+  await m.order("DrainAgent", "a1", { reason: "" });
+  await m.pass(150_000);
+  expect([m.where("db"), stops(m)]).toEqual([["a1 running"], []]);
+  const blocker = expect.stringContaining("aether workload snapshot remove db.0 before");
+  expect(m.show("db").instances).toMatchObject([{ migration: { blocker, holdsUpDrain: true } }]);
+  m.apply([VolumeSnapshotsListed.of(disk, { node: "a1", snapshots: [] }), VmSnapshotForgotten.of(id, {})]);
+  await m.pass(10_000);
+  expect([m.where("db"), stops(m)]).toEqual([["a2 running"], []]);
+});
+
+it("a drain waits while the only other node keeps a former copy, and migrates the machine when that is gone", async () => {
+  const { m } = await withMachine({}, local);
+  const party = (node: string) => ({ node, incarnation: m.world.get(agents, node)?.row.incarnation ?? 0, key: "a1".repeat(32) });
+  const [id, storage, instance] = ["0000000c", { driver: "folder" } as const, { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 }];
+  const moved = [{ id: "db.0.data", from: storage, to: storage, sizeBytes: 1, tenant: null, isMachine: true }];
+  const how = { mode: "cold", volumes: moved, instance, bytesPerSecond: null, keepMs: 86_400_000 } as const;
+  m.apply([
+    VolumeMigrationBegun.of(id, { source: party("a2"), target: party("a1"), ...how }),
+    VolumeMigrationCommitted.of(id, { digest: "9f".repeat(32), generation: 1 }),
+  ]);
+  await m.order("DrainAgent", "a1", { reason: "" });
+  await m.pass(150_000);
+  expect([m.where("db"), stops(m)]).toEqual([["a1 running"], []]);
+  const fault = expect.stringContaining("aether volume remove db.0.data --kept-copy");
+  expect(m.show("db").instances).toMatchObject([{ migration: { fault, holdsUpDrain: true } }]);
+  m.apply([VolumeMigrationNodeLeft.of(id, { role: "source" })]);
+  await m.pass(70_000);
+  expect([m.where("db"), stops(m)]).toEqual([["a2 running"], []]);
+});
+
+it("a drain stops no machine that uses a key of 0.6.0, although its root disk would last", async () => {
+  const { m } = await withMachine({}, { ...local, vm: { ...machineTemplate.vm!, display: true } });
+  m.arrival = { state: "failed", why: "QEMU has exited" };
+  await m.order("DrainAgent", "a1", { reason: "" });
+  await m.pass(150_000);
+  expect([m.where("db"), stops(m)]).toEqual([["a1 running"], []]);
+});
+
 it("a machine that nobody can have expected to migrate leaves by a stop, as in 0.5.0", async () => {
-  const { m } = await withMachine();
+  const { m, placement } = await withMachine();
   const { row } = m.world.get(workloads, "db")!;
   const keeps = (spec: Partial<WorkloadSpec>, template: Partial<Template> = {}, created = row.created) =>
-    keepsRootDisk(m.world, {
-      ...m.world.get(workloads, "db")!,
-      row: { ...row, created, spec: { ...row.spec, ...spec, template: { ...row.spec.template, ...template } } },
-    });
+    holdsUpDrain(
+      m.world,
+      {
+        ...m.world.get(workloads, "db")!,
+        row: { ...row, created, spec: { ...row.spec, ...spec, template: { ...row.spec.template, ...template } } },
+      },
+      m.world.get(placements, placement)!.row,
+    );
   const [mounts, vm] = [[{ source: "/srv", path: "/srv", readOnly: true }], { ...machineTemplate.vm!, display: true } as const];
   expect([keeps({}), keeps({}, { mounts, vm }), keeps({}, { vm }, 0)]).toEqual([true, true, true]);
   expect([keeps({}, {}, 0), keeps({}, { mounts }), keeps({ onDrain: "stop" }), keeps({ tenant: "shop" })]).not.toContain(true);
+  expect(keeps({}, local)).toBe(false);
 });
 
 it('with on_drain = "migrate" a drain waits until a node can take the machine', async () => {

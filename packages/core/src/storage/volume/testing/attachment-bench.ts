@@ -34,6 +34,8 @@ const states = new WeakMap<object, Disks>();
 export class AttachmentBench extends MigrationBench {
   /** The guests have their disks mounted, and do not let go. */
   isMounted = false;
+  /** What every node says that it lacks. */
+  lacks: Readonly<Record<string, string>> = {};
 
   static of(template: Partial<Template> = {}, spec: Partial<WorkloadSpec> = {}): AttachmentBench {
     const bench = new AttachmentBench(template);
@@ -96,7 +98,10 @@ export class AttachmentBench extends MigrationBench {
     super.review();
     for (const volume of this.world.by(volumes, "is", "standalone")) {
       const step = planVolumeStep(this.world, volume);
-      const asked = step !== null && "node" in step ? { needs: step.needs, bids: { [step.node]: bid } } : { needs: [], bids: {} };
+      const asked =
+        step !== null && "node" in step
+          ? { needs: step.needs, bids: { [step.node]: { ...bid, lacks: this.lacks } } }
+          : { needs: [], bids: {} };
       this.ask("PlaceVolume", volume.id, asked, memberOf("n1"));
     }
   }

@@ -29,5 +29,7 @@ export const samples = [
   events.VolumeDelayed.of("scratch", { why: "a1 does not answer" }),
   events.VolumeDetachOrdered.of("scratch", {}),
   events.VolumeDisowned.of("scratch", {}),
+  events.VolumeAttachRefused.of("scratch", { why: "db.0 cannot take it: a1: zfs is not installed" }),
+  events.VolumeReopened.of("scratch", { migration: "3e8b51d4" }),
   events.VolumeRebound.of(id, { storage: { driver: "zfs" } }),
 ];

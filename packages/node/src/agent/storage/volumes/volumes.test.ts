@@ -85,6 +85,9 @@ it("data that a migration has closed takes a writer only after an abort", async 
   await expect(start(1, 2)).rejects.toThrow("may be stale");
   await expect(start(1, 2, { "volume-migration/0000aaaa": { phase: "sealing" } })).rejects.toThrow("may be stale");
   await start(1, 2, { "volume-migration/0000aaaa": { phase: "aborted" } });
+  // A third node does not see the migration.
+  await expect(start(1, 3, { "volume/web.0.data": { reopened: ["0000bbbb"] } })).rejects.toThrow("may be stale");
+  await start(1, 3, { "volume/web.0.data": { reopened: ["0000aaaa"] } });
 });
 
 it("a bare mount point gets no data, and confirms no deletion", async () => {

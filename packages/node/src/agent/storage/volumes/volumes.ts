@@ -137,14 +137,18 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
 /** Refuses data that a migration has closed, or has not committed. A committed copy is adopted before anything writes to it. */
 async function passMigration({ view, dataDir }: VolumeSources, id: string, notes: DataNotes, storage: Storage): Promise<void> {
   const [[closed], [filling]] = await Promise.all([notes.values("closed"), notes.values("filling")]);
-  if (closed !== undefined && volumeMigrationsInView.get(view(), closed)?.phase !== "aborted")
+  const order = volumesInView.get(view(), id);
+  if (
+    closed !== undefined &&
+    volumeMigrationsInView.get(view(), closed)?.phase !== "aborted" &&
+    !order?.reopened?.includes(closed)
+  )
     throw new Error(
       `migration ${closed} has copied the volume ${id} away, and this data may be stale; to use it, delete ${notes.fileOf("closed", closed)}`,
     );
   if (filling === undefined) return;
   const commit = volumeMigrationsInView.get(view(), filling)?.commit;
   // Any node may get a shared copy, also when the only one that sees the migration has died before it adopted that.
-  const order = volumesInView.get(view(), id);
   const isBound = isShared(storage.driver) && order?.used === true && isSamePlace(order, storage);
   if (!commit && !(isBound && (await notes.values("sealed")).length > 0))
     throw new Error(`this data of the volume ${id} is the unfinished copy of migration ${filling}; delete it`);
