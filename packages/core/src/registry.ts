@@ -1,4 +1,5 @@
 /** Everything Aether knows: a domain is a folder here and one entry below (docs/internals/adding-a-noun.md). */
+import { bundlesDomain } from "./bundles/nouns.ts";
 import { clusterDomain } from "./cluster/nouns.ts";
 import { deliveryDomain } from "./delivery/nouns.ts";
 import { fencingDomain } from "./fencing/nouns.ts";
@@ -29,6 +30,7 @@ export const domains: readonly DomainWithKinds[] = [
   fencingDomain,
   metalDomain,
   maintenanceDomain,
+  bundlesDomain,
   deliveryDomain,
   monitoringDomain,
 ];

@@ -328,6 +328,10 @@ export const clientRoutes = {
     start: "PUT /v1/migrations/{id}",
     get: "GET /v1/migrations/{id}",
   },
+  nodeRoles: {
+    list: "GET /v1/node-roles",
+    get: "GET /v1/node-roles/{node}",
+  },
   operations: {
     list: "GET /v1/operations",
     get: "GET /v1/operations/{id}",
@@ -336,6 +340,13 @@ export const clientRoutes = {
     pause: "POST /v1/operations/{id}/pause",
     resume: "POST /v1/operations/{id}/resume",
     cancel: "POST /v1/operations/{id}/cancel",
+  },
+  roleBundles: {
+    list: "GET /v1/role-bundles",
+    get: "GET /v1/role-bundles/{reference}",
+    plan: "POST /v1/role-bundles/plan",
+    push: "PUT /v1/role-bundles/{reference}",
+    remove: "DELETE /v1/role-bundles/{reference}",
   },
   rollouts: {
     list: "GET /v1/rollouts",
@@ -484,7 +495,9 @@ export interface DeclaredGroups {
   thresholds: typeof import("../monitoring/threshold/routes.ts").thresholdRoutes;
   receivers: typeof import("../monitoring/receiver/routes.ts").receiverRoutes;
   migrations: typeof import("../maintenance/migration/routes.ts").migrationRoutes;
+  nodeRoles: typeof import("../bundles/node-role/routes.ts").nodeRoleRoutes;
   operations: typeof import("../maintenance/operation/routes.ts").operationRoutes;
+  roleBundles: typeof import("../bundles/catalogue/routes.ts").catalogueRoutes;
   rollouts: typeof import("../maintenance/rollout/routes.ts").rolloutRoutes;
   signatures: typeof import("../identity/signature/routes.ts").signatureRoutes;
   signers: typeof import("../identity/signature/routes.ts").signerRoutes;

@@ -19,6 +19,7 @@ export const tokenCommands: readonly CommandSpec[] = [
       { name: "uses", kind: "integer", placeholder: "N", about: "how many hosts may join with it (1)" },
       { name: "name", kind: "text", placeholder: "NAME", about: "the node's name, whatever the host asks for" },
       { name: "label", kind: "text", placeholder: "KEY=VALUE", many: true, about: "a label; may be repeated" },
+      { name: "role-bundle", kind: "text", placeholder: "ROLE", about: "hosts install this role from the depot" },
       ...profileFlags,
       { name: "quiet", short: "q", kind: "switch", about: "print only the token" },
       { name: "command", kind: "switch", about: "print only the line to run on the host" },

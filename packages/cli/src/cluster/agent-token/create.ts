@@ -1,4 +1,5 @@
 /** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
+import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
@@ -9,21 +10,28 @@ import { parseProfileFlags } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit } from "../../base/terminal/failure.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { parseTtl } from "../../base/terminal/span.ts";
 
 export const run: Run = (call, shell) => {
   const uses = call.integer("uses") ?? 1;
+  const role = call.text("role-bundle");
   const wanted = {
-    ...parseProfileFlags(call, call.texts("label")),
+    ...parseProfileFlags(call, [...call.texts("label"), ...(role === undefined ? [] : [`${roleLabel}=${role}`])]),
     name: call.text("name"),
     ttlMs: parseTtl(call.text("ttl") ?? "1h"),
     uses,
   };
   return withAgents(call, shell, async (connection) => {
     const { api, context } = connection;
+    if (role !== undefined && !(await clientOf(api).roleBundles.list()).bundles.some((bundle) => bundle.role === role))
+      throw new Failure(
+        exit.notFound,
+        `the depot has no bundle of the role ${JSON.stringify(role)}`,
+        "add one: aether bundle push FILE",
+      );
     const { nodes } = await clientOf(api).nodes.list();
     const { text: token, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
     const options = once({ body: { ...wanted, hash } });

@@ -82,6 +82,12 @@ export async function clusterSubject(connection: Connection, what: string, tell:
   if (found === undefined) return artifactSubject(connection, what);
   const { name, system, digest, at } = found;
   if (system.driver === "image") return artifactSubject(connection, digest);
+  if (system.driver === "bundle")
+    throw new Failure(
+      exit.rejected,
+      `${name} names a role bundle, which carries its own signatures`,
+      "add one: aether bundle sign FILE --key KEY",
+    );
   if (system.flake !== undefined && !isFlakeLocked(system.flake))
     throw new Failure(
       exit.rejected,

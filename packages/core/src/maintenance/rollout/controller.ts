@@ -2,6 +2,7 @@
  * Assigns nodes to host deployments, and starts the rollouts that a person has requested. It reads a deployment's nodes only if a rollout
  * may start.
  */
+import { nodeRoles } from "../../bundles/node-role/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { clusters, featureLevelOf } from "../../cluster/cluster/state.ts";
 import { changedIds, type Controller, type Wakeup } from "../../kernel/controller.ts";
@@ -18,7 +19,7 @@ import { RolloutStarted } from "./events.ts";
 import { isOwed } from "./plan.ts";
 import { nodeSystems, pins, rollouts } from "./state.ts";
 
-const ofNodes = [agents, nodeSystems, pins];
+const ofNodes = [agents, nodeSystems, pins, nodeRoles];
 const ofSelection = [hostDeployments, pools, clusters];
 /** The end of a rollout, operation or reboot may free the nodes that a rollout waits for. */
 const ofWork = [rollouts, operations, reboots];

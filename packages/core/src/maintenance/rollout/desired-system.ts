@@ -1,4 +1,5 @@
 /** What a node should run, and what it does run. */
+import { bundleLabel, offerOf } from "../../bundles/catalogue/state.ts";
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { machineOfNode } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
@@ -23,9 +24,13 @@ export function deploymentChooser(world: World): (node: string) => string | unde
   };
 }
 
-/** An image whose artifact is gone has no `artifact`. */
-export const resolveSystem = (world: World, system: DeployedSystem): System =>
-  system.driver === "image" ? resolveImage(world, system.digest, system.artifact) : { ...system, id: systemIdOf(system) };
+/** An image whose artifact is gone has no `artifact`, and a role bundle that the depot lacks no `bundle`. */
+export function resolveSystem(world: World, system: DeployedSystem): System {
+  if (system.driver === "image") return resolveImage(world, system.digest, system.artifact);
+  if (system.driver !== "bundle") return { ...system, id: systemIdOf(system) };
+  const bundle = offerOf(world, system.digest);
+  return { driver: "bundle", id: system.digest, ...(bundle && { bundle }) };
+}
 
 export function resolveImage(world: World, id: string, reference = ""): System {
   const { tags = [], bytes: size = 0 } = world.get(artifacts, id)?.row ?? {};
@@ -35,6 +40,7 @@ export function resolveImage(world: World, id: string, reference = ""): System {
 
 export function labelOf(system: System): string {
   if (system.driver === "image") return (system.artifact ? tagText(system.artifact) : shortDigest(system.id)).slice(0, 256);
+  if (system.driver === "bundle") return bundleLabel(system.id, system.bundle);
   if (system.driver === "nixos") return (system.storePath ?? `${system.flake}#${system.attribute}`).slice(-256);
   const [first = "", ...more] = Object.entries(system.packages)
     .map(([name, version]) => `${name}=${version}`)

@@ -13,7 +13,7 @@ import { vacateStepName } from "./state.ts";
 type Spec = Pick<RolloutOrder, "activation"> & { readonly systems: readonly System[] };
 type Change = Pick<StepContext<Spec>, "spec" | "target">;
 
-/** Whether all nodes are changed in place. An image is booted, whatever the activation. */
+/** Whether all nodes are changed in place. An image is booted, whatever the activation. A role bundle's plan always says "switch". */
 export const isInPlace = ({ activation, systems }: Spec): boolean =>
   activation === "switch" && systems.every(({ driver }) => driver !== "image");
 

@@ -302,6 +302,9 @@ const revert: RolloutStep = {
       : observeReceipt(context),
 };
 
+/** A role bundle carries its own signatures. The depot has checked them, and each node does so again. */
+const needsEndorsement = (system: System): boolean => system.driver !== "bundle" && !isKeptSystem(system);
+
 export const rolloutKind: Kind<RolloutSpec, Params> = {
   name: "rollout",
   spec: RolloutSpec,
@@ -313,7 +316,7 @@ export const rolloutKind: Kind<RolloutSpec, Params> = {
   watches: [signerPolicies.name, endorsements.name, operators.name, auctions.name],
   blocker(world, { systems }, now) {
     if (signerPolicyOf(world) === null) return null;
-    for (const digest of systems.filter((system) => !isKeptSystem(system)).map(digestToSign)) {
+    for (const digest of systems.filter(needsEndorsement).map(digestToSign)) {
       const why = unsignedSystem(world, digest, now);
       if (why !== null) return { why, command: signCommand({ namespace: "aether-system", digest }) };
     }

@@ -1,6 +1,7 @@
 /**
  * Which nodes a rollout of a host deployment would take, and which not. The plan's route, a person's start and the controller all ask here.
  */
+import { nodeRoles, roleOf } from "../../bundles/node-role/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -79,7 +80,7 @@ export function planRollout(world: World, name: string, options: PlanOptions): R
       targets.push({ node: node.id, ...(known.at > 0 && { params: known.at }) });
     }
   }
-  const { activation, confirmWithinMs, rollback, attempts = defaultAttempts } = deployment;
+  const { confirmWithinMs, rollback, attempts = defaultAttempts } = deployment;
   const spec: RolloutSpec = {
     deployment: name,
     revision: revisionOf(deployment),
@@ -87,7 +88,8 @@ export function planRollout(world: World, name: string, options: PlanOptions): R
     label: subject.label,
     systems: Array.from(systems.values(), ({ system }) => system),
     attempts,
-    activation,
+    // The launcher never reboots a host.
+    activation: deployed.driver === "bundle" ? "switch" : deployment.activation,
     confirmWithinMs,
     rollback,
     // A rollback runs no probes. They describe the deployment's system, and may test something that the previous system lacks.
@@ -108,6 +110,8 @@ function subjectOfRollout(name: string, { system }: HostDeployment, deployed: Sy
     return refusal("its flake names no commit, so nodes could get different systems", unlockedFlakeHint);
   if (deployed.driver === "image" && deployed.artifact === undefined)
     return refusal("the cluster does not have its artifact", "upload it again: aether artifact upload FILE");
+  if (deployed.driver === "bundle" && deployed.bundle === undefined)
+    return refusal("the depot does not have its role bundle", "push it again: aether bundle push FILE");
   return { system: deployed.id, label: labelOf(deployed) };
 }
 
@@ -135,12 +139,24 @@ export function stepForward(
 ): System | string | null {
   const desired = desiredSystem(world, node, deployed);
   if (desired === null) return "it is pinned";
-  // Only apt can put a pinned package back in place. An image or a NixOS generation is never changed.
-  const hasDrifted = deployed.driver === "packages" && (reportOf(row, deployed)?.driftCount ?? 0) > 0;
+  const roleFault = deployed.driver === "bundle" ? findRoleFault(world, node, deployed.bundle?.role) : null;
+  if (roleFault !== null) return roleFault;
+  // apt and the launcher put back what was changed. An image or a NixOS generation is never changed.
+  const hasDrifted = ["packages", "bundle"].includes(deployed.driver) && (reportOf(row, deployed)?.driftCount ?? 0) > 0;
   if (runningSystem(world, node, row, deployed)?.id === desired.id && !hasDrifted) return null;
   if (desired.driver === "image" && desired.artifact === undefined) return "the cluster does not have the artifact of its pin";
   if (attemptsAt(row, desired.id) >= attempts && row.trialUntil === null) return "it has used its attempts at this system";
   return agentRefusal(world, node) ?? desired;
+}
+
+/** Why a rollout of this role leaves the node out. A bare host that has the role pulls it by itself, outside of the waves. */
+function findRoleFault(world: World, node: string, role: string | undefined): string | null {
+  const [given, row] = [roleOf(world, node), world.get(nodeRoles, node)?.row];
+  if (given === undefined) return null;
+  if (given !== (role ?? given)) return `it has the role ${given}`;
+  return row?.bundle === null || row?.report?.installed
+    ? null
+    : `it has yet to install its role; see: aether bundle status ${node}`;
 }
 
 /** The node's previous system, null if the node does not run the system `from`, or why it is left out. */
@@ -172,6 +188,8 @@ export function isOwed(world: World, node: Stored<NodeSystemRow>, deployment: Ho
   if (agent?.contact !== "reachable" || agent.duty !== "on-duty" || agent.incarnation !== node.row.incarnation) return false;
   const [running, next] = [runningSystem(world, node.id, node.row, deployed), stepForward(world, node, deployment, deployed)];
   if (running === null || next === null || typeof next === "string") return false;
+  // A node tells of its first role bundle before it tells of its system again.
+  if (world.get(nodeRoles, node.id)?.row.report?.installed?.id === next.id) return false;
   return next.id !== running.id && next.id !== node.row.last?.system && holderOf(world, node.id) === undefined;
 }
 

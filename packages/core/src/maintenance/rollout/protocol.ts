@@ -1,12 +1,14 @@
 /** What members and agents tell each other about a host's system (docs/internals/maintenance/rollouts.md). Agents import only its types. */
 import * as Schema from "effect/Schema";
+import { offerFields } from "../../bundles/catalogue/events.ts";
 import { between, hex, Index, listOf, text } from "../../kernel/fields.ts";
 
-export const SystemDriver = Schema.Literals(["image", "nixos", "packages"]);
+export const SystemDriver = Schema.Literals(["image", "nixos", "packages", "bundle"]);
 export type SystemDriver = typeof SystemDriver.Type;
 
 /**
- * Names a system. An image's id is its artifact's digest, "sha256:…". The id of any other is opaque, and a node remembers the one that it
+ * Names a system. An image's id is its artifact's digest, "sha256:…", and a role bundle's that of its index.
+ * The id of any other is opaque, and a node remembers the one that it
  * confirmed. A system that no rollout brought has the id "installed", unless its driver can identify it.
  */
 export const SystemId = text(128);
@@ -34,6 +36,7 @@ export const System = Schema.Union([
     id: SystemId,
     packages: Schema.Record(text(128), text(128)),
   }),
+  Schema.Struct({ driver: Schema.Literal("bundle"), id: SystemId, bundle: Schema.optionalKey(Schema.Struct(offerFields)) }),
 ]);
 export type System = typeof System.Type;
 

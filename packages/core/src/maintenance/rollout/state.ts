@@ -155,9 +155,9 @@ export const pins: Table<Pin, "artifact"> = {
   indexes: { artifact: ({ artifact }) => (artifact === null ? [] : [artifact]) },
 };
 
-/** Other than an image's, an id is the digest of the text that names the system. */
+/** Other than an image's or a role bundle's, an id is the digest of the text that names the system. */
 export function systemIdOf(system: DeployedSystem): string {
-  if (system.driver === "image") return system.digest;
+  if ("digest" in system) return system.digest;
   const source =
     system.driver === "packages" ? canonicalJson(system.packages) : (system.storePath ?? `${system.flake}#${system.attribute}`);
   return `${system.driver}:${hash("sha256", source).slice(0, 32)}`;

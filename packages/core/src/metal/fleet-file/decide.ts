@@ -22,11 +22,15 @@ export const checkFeatureLevel = (world: World): Rejection | null =>
       )
     : null;
 
-/** Refuses host deployments with keys of feature level 6 below that level, because a member of 0.5.0 could not read them. */
+/** Refuses objects with keys of feature level 6 below that level, because a member of 0.5.0 could not read them. */
 export function checkKeyLevels(world: World, objects: FleetSpec): Rejection | null {
-  for (const [name, deployment] of featureLevelOf(world) < 6 ? specsIn(objects, "hostDeployments") : []) {
-    const key = findLevel6Key(deployment);
-    const message = `this ${fileKeyOf(key ?? "")} of host-deployment ${name} needs feature level 6, and the cluster is below it`;
+  if (featureLevelOf(world) >= 6) return null;
+  const newKeys = [
+    ...specsIn(objects, "hostDeployments").map(([name, spec]) => [`host-deployment ${name}`, findLevel6Key(spec)]),
+    ...specsIn(objects, "classes").map(([name, spec]) => [`class ${name}`, spec.roleBundle && "roleBundle"]),
+  ];
+  for (const [object, key] of newKeys) {
+    const message = `this ${fileKeyOf(key ?? "")} of ${object} needs feature level 6, and the cluster is below it`;
     if (key !== undefined) return reject("feature_level", message, "see: aether cluster upgrade --help");
   }
   return null;

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { declarationEvents } from "../objects/events.ts";
 import { findLevel6Key, type HostDeployment } from "../objects/host-deployment.ts";
 import { fileKeyOf } from "../objects/keys.ts";
-import { unpinned } from "../objects/objects.ts";
+import { unpinned, type NodeClass } from "../objects/objects.ts";
 import * as state from "../objects/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
@@ -69,6 +69,9 @@ function buildBackupCodec(kind: OwnKind): BackupCodec {
     },
     ...(kind === "hostDeployments" && {
       level: (wanted) => (findLevel6Key((wanted as { readonly spec: HostDeployment }).spec) === undefined ? 5 : 6),
+    }),
+    ...(kind === "classes" && {
+      level: (wanted) => ((wanted as { readonly spec: NodeClass }).spec.roleBundle === undefined ? 5 : 6),
     }),
     check: (before, after, changed) => {
       if (changed.size === 0) return null;

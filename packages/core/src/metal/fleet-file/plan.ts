@@ -1,8 +1,10 @@
 /** What applying the objects of fleet files would change. The route that plans and the command that applies both ask here. */
 import { hash } from "node:crypto";
+import { roleLabel, versionsOf } from "../../bundles/catalogue/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { tagText } from "../../workloads/artifact/names.ts";
 import { artifacts } from "../../workloads/artifact/state.ts";
+import type { DeployedSystem } from "../objects/host-deployment.ts";
 import { faultIf, fileKeyOf, type Fault } from "../objects/keys.ts";
 import { unpinned, type System } from "../objects/objects.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
@@ -110,7 +112,7 @@ export function planFleet(world: World, given: FleetSpec, prune: boolean): Fleet
 }
 
 /**
- * The given objects, with each image pinned to the digest of its artifact. An image that is declared just so already is not looked up
+ * The given objects, with each image and role bundle pinned to its digest. One that is declared just so already is not looked up
  * again.
  */
 function pinImages(
@@ -123,14 +125,19 @@ function pinImages(
     if (kind !== "profiles" && kind !== "hostDeployments") return specsIn(given, kind);
     return specsIn(given, kind).map(([name, spec]) => {
       const { system } = spec;
-      if (system.driver !== "image" || isSameJson(system, specIn(before, kind, name)?.system)) return [name, spec];
-      const digest = resolveDigest(world, system);
+      if (!("digest" in system) || isSameJson(system, specIn(before, kind, name)?.system)) return [name, spec];
+      const digest = system.driver === "image" ? resolveDigest(world, system) : resolveBundle(world, system);
       if (digest !== undefined) return [name, { ...spec, system: { ...system, digest } }];
-      unknownArtifacts.push({
-        path: [fileKeyOf(kind), name, "system", "artifact"],
-        message: `there is no artifact ${system.artifact}${system.digest === unpinned ? "" : " with this digest"}`,
-        hint: "see: aether artifact list; to add one: aether artifact upload FILE",
-      });
+      const [key, what, hint] =
+        system.driver === "image"
+          ? ["artifact", `artifact ${system.artifact}`, "see: aether artifact list; to add one: aether artifact upload FILE"]
+          : [
+              "role",
+              `role bundle ${[system.role, system.version ?? []].flat().join(":")}`,
+              "see: aether bundle list; to add one: aether bundle push FILE",
+            ];
+      const message = `there is no ${what}${system.digest === unpinned ? "" : " with this digest"}`;
+      unknownArtifacts.push({ path: [fileKeyOf(kind), name, "system", key], message, hint });
       return [name, spec];
     });
   });
@@ -149,6 +156,12 @@ function resolveDigest(world: World, { artifact, digest }: Extract<System, { dri
     );
   return tagged.toSorted((a, b) => b.uploaded - a.uploaded)[0]?.id;
 }
+
+const resolveBundle = (
+  world: World,
+  { role, version, digest }: Extract<DeployedSystem, { driver: "bundle" }>,
+): string | undefined =>
+  versionsOf(world, role).find(({ id, row }) => row.version === (version ?? row.version) && [unpinned, id].includes(digest))?.id;
 
 function consentWarnings(consents: readonly Consent[]): readonly string[] {
   const covering = (data: boolean) => consents.filter(({ coversData }) => coversData === data).map(consentText);
@@ -173,7 +186,16 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
   const runs = (fleet: FleetSpec, name: string) => specIn(fleet, "classes", name)?.runsWorkloads !== false;
   const moved = nodes.filter(({ row }) => poolAmong(was, row.profile) !== poolAmong(will, row.profile));
   const idled = nodes.filter(({ row }) => runs(before, row.profile.class) && !runs(after, row.profile.class));
+  const roleIn = (fleet: FleetSpec, name: string) => specIn(fleet, "classes", name)?.roleBundle;
+  const recast = nodes.filter(({ row: { profile } }) => {
+    const role = roleIn(after, profile.class);
+    return role !== undefined && role !== roleIn(before, profile.class) && profile.labels[roleLabel] === undefined;
+  });
   return [
+    ...listWarning(
+      recast.map(({ id }) => id),
+      "nodes that get a role install its bundle now, all at once:",
+    ),
     ...listWarning(
       moved.map(({ id }) => id),
       "workloads may have to leave nodes that change their pool:",

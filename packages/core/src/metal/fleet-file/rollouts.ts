@@ -40,8 +40,9 @@ export function rolloutWarnings(world: World, changes: readonly Change[], after:
     const lost = selected.flatMap(([winner]) => (winner === name ? [] : (winner ?? [])));
     const own = selected.length - lost.length;
     const waits = approval === true ? " and waits for approval" : "";
+    const acts = system.driver === "bundle" ? "changes" : "drains and changes";
     const starts = [
-      `a rollout of ${name} starts${waits}: it drains and changes those of its ${nodesText(own)} that lack the system`,
+      `a rollout of ${name} starts${waits}: it ${acts} those of its ${nodesText(own)} that lack the system`,
       world.get(rollouts, name)?.row.state === "rolling" ? "the rollout that is under way ends first" : [],
       system.driver === "packages" ? "packages cannot be rolled back" : [],
     ];

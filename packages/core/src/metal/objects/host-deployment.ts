@@ -23,7 +23,7 @@ import {
   type Key,
   type Value,
 } from "./keys.ts";
-import { systemForms, systemKey } from "./objects.ts";
+import { roleName, systemForms, systemKey, unpinned } from "./objects.ts";
 
 const { flake, attribute } = systemForms.nixos.keys as Readonly<Record<"flake" | "attribute", Key<string>>>;
 
@@ -80,8 +80,24 @@ const packages = table({
   packages: required(packageVersions, '{ openssl = "3.0.15-1~deb12u1" }', "As `apt-cache policy NAME` shows them."),
 });
 
+const bundle = table({
+  driver: required(choice("bundle"), '"bundle"', "Installs a role bundle from the depot, always in place."),
+  role: required(roleName, '"gnb"', "Nodes that have another role are left out."),
+  version: optional(
+    word(/^[!-~]{1,128}$/, "a version as `aether bundle list` shows it"),
+    '"1.2.0"',
+    "Without it: the highest sequence.",
+  ),
+  digest: defaulted(
+    word(/^(?:sha256:[0-9a-f]{64}|current)$/, "sha256: and 64 hex digits, or current"),
+    unpinned,
+    '"current"',
+    "The bundle's id. `aether apply` pins `current` to it.",
+  ),
+});
+
 /** The forms of `system` that only host deployments have, and install profiles do not. */
-export const deploymentForms = { nixos, packages };
+export const deploymentForms = { nixos, packages, bundle };
 const forms = oneFormOf("driver", { image: systemForms.image, ...deploymentForms });
 export type DeployedSystem = typeof forms.schema.Type;
 
@@ -180,6 +196,7 @@ export function findLevel6Key(deployment: HostDeployment): string | undefined {
   const { system } = deployment;
   const isNew =
     system.driver === "packages" ||
+    system.driver === "bundle" ||
     (system.driver === "nixos" && (system.storePath ?? system.cache ?? system.cacheKeys) !== undefined);
   return isNew ? "system" : Object.keys(level6Keys).find((key) => key in deployment);
 }

@@ -1,4 +1,5 @@
 /** The objects that say how machines are installed. With those of enrollment.ts and runtime.ts they are the fleet file's Schema. */
+import { RoleName } from "../../bundles/catalogue/events.ts";
 import { ipText, isInSubnet, lastOf, parseIp, parseSubnet } from "../../kernel/ip.ts";
 import {
   choice,
@@ -231,9 +232,16 @@ export const installProfile = table({
 });
 export type InstallProfile = typeof installProfile.schema.Type;
 
+export const roleName = {
+  schema: RoleName,
+  rule: "the name of a role, as `aether bundle list` shows it",
+  json: { type: "string" },
+};
+
 export const nodeClass = table({
   profile: optional(objectName, '"debian"', "What its machines are installed with. Without one they can only be adopted."),
   labels: defaulted(labels, {}, '{ disk = "ssd" }', "Its machines' nodes get them when they are assigned."),
+  roleBundle: optional(roleName, '"gnb"', "Its nodes install this role's bundle from the depot, unless they have one."),
   runsWorkloads: defaulted(truth, true, "false", "With false its nodes bid for nothing, and what runs there is moved away."),
   minimum: defaulted(
     table({

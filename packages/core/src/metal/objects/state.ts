@@ -33,7 +33,7 @@ export const enrollmentRules: Table<EnrollmentRuleRow> = { name: "enrollment-rul
 
 export const servicePolicies: Table<ServicePolicy> = { name: "service-policy" };
 
-const artifact = ({ system }: InstallProfile | HostDeployment) => (system.driver === "image" ? [system.digest] : []);
+const artifact = ({ system }: InstallProfile | HostDeployment) => ("digest" in system ? [system.digest] : []);
 export const installProfiles: Table<InstallProfile, "artifact"> = { name: "profile", indexes: { artifact } };
 export const hostDeployments: Table<HostDeployment, "artifact"> = { name: "host-deployment", indexes: { artifact } };
 

@@ -8,10 +8,9 @@ import { tenants } from "../tenant/state.ts";
 import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
 import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
 import { noArtifact } from "./find.ts";
-import { shortDigest, tagText } from "./names.ts";
-import { artifacts, expiryOf, installedBy, isInUse, tagsFor, findUsers } from "./state.ts";
+import { isBlobTag, shortDigest, tagText } from "./names.ts";
+import { artifacts, artifactsMax, expiryOf, installedBy, isInUse, tagsFor, findUsers } from "./state.ts";
 
-const artifactsMax = 10_000;
 const tagsMax = 100;
 const tenantTagsMax = 500;
 /** For how long a member's word that a quorum held the bytes is accepted. Members keep bytes that have no row for much longer. */
@@ -43,7 +42,7 @@ export const artifactRules = [
         `run it with another artifact, or: aether workload remove ${user} --purge`,
       );
     // An image that a fleet file names must keep a lasting tag that belongs to no tenant.
-    const keepsClusterTag = left.some((one) => !one.temporary && tenantOf(one) === undefined);
+    const keepsClusterTag = left.some((one) => !one.temporary && !isBlobTag(one) && tenantOf(one) === undefined);
     const [pinning] = keepsClusterTag || tenantOf(actor) !== undefined ? [] : pinnedBy(world, id);
     if (pinning !== undefined)
       return reject(

@@ -17,6 +17,11 @@ export const hexOf = (digest: string): string => digest.slice("sha256:".length);
 export const shortDigest = (digest: string): string => hexOf(digest).slice(0, 12);
 export const tagText = ({ name, version }: { readonly name: string; readonly version: string }): string => `${name}:${version}`;
 
+/** The tag of a role bundle's blob. The depot's catalogue keeps and removes it, so people are not shown it. */
+export const blobTag = (digest: string) => ({ name: "role-bundle.blob", version: shortDigest(digest), file: ".blob" });
+export const isBlobTag = ({ name, file }: { readonly name: string; readonly file: string }): boolean =>
+  name === "role-bundle.blob" && file === ".blob";
+
 /** "my-service-1.2.0.jar" gives my-service and 1.2.0. A version has a dot, or is a final number. */
 export function tagOfFile(file: string): { readonly name: string; readonly version: string | undefined } {
   const stem = file.replace(

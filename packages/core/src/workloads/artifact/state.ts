@@ -10,7 +10,7 @@ import { installProfiles } from "../../metal/objects/state.ts";
 import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { workloads } from "../workload/state.ts";
 import type { ArtifactEvent, Tag } from "./events.ts";
-import { shortDigest, tagText } from "./names.ts";
+import { isBlobTag, shortDigest, tagText } from "./names.ts";
 
 export interface ArtifactRow {
   readonly bytes: number;
@@ -20,6 +20,7 @@ export interface ArtifactRow {
   readonly touched: number;
 }
 
+export const artifactsMax = 10_000;
 const temporaryMs = 86_400_000;
 
 export const expiryOf = ({ tags, touched }: ArtifactRow): number | null =>
@@ -36,9 +37,9 @@ export const artifacts: Table<ArtifactRow, "name" | "tag" | "short" | "tenant"> 
   due: expiryOf,
 };
 
-/** A tenant's people see only its tags, and those without the @TENANT. */
+/** A tenant's people see only its tags, and those without the @TENANT. Nobody sees those of the depot's blobs. */
 export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undefined): readonly Tag[] {
-  const [tenant, tags] = [tenantOf(caller), row?.tags ?? []];
+  const [tenant, tags] = [tenantOf(caller), (row?.tags ?? []).filter((tag) => !isBlobTag(tag))];
   if (tenant === undefined) return tags;
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }

@@ -2,6 +2,7 @@
 import { createReadStream } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
+import { mayReadRoleBlob } from "@aether/core/internal/bundles/node-role/state";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
@@ -66,7 +67,7 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
       rowRefusal(store.world.get(agents, agent.name)?.row, agent) !== null
     )
       return sendProblem(res, reject("unauthenticated", `the certificate of node ${agent.name} is outdated or revoked`));
-    if (![isPlacedOn, mayReadSystem, mayReadBundle].some((mayRead) => mayRead(store.world, agent.name, digest)))
+    if (![isPlacedOn, mayReadSystem, mayReadBundle, mayReadRoleBlob].some((mayRead) => mayRead(store.world, agent.name, digest)))
       return sendProblem(res, reject("forbidden", `no placement on node ${agent.name} names it`));
     if (sending >= agentsMax) return sendProblem(res, reject("too_many", `it serves ${sending} other downloads`));
     sending++;

@@ -1,0 +1,18 @@
+import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
+import { clientOf, once } from "../../base/context/api.ts";
+import { bytesText } from "../../base/nodes/profile.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { checkReference, withDepot } from "./with-depot.ts";
+
+/** `aether bundle remove BUNDLE`. */
+export const run: Run = (call, shell) =>
+  withDepot(call, shell, async ({ api }) => {
+    const { index, answer } = await clientOf(api).roleBundles.remove(checkReference(call.arg("bundle")), once());
+    printResult(
+      call,
+      shell,
+      { index, ...answer },
+      `removed ${bundleText(answer)}, and ${bytesText(answer.freedBytes)} of blobs with it`,
+    );
+  });

@@ -1,0 +1,70 @@
+/** Keeps a `node-role` row for each node that has a role, and chooses the bundle that a bare host installs. */
+import { agents } from "../../cluster/agent/state.ts";
+import { clusters, featureLevelOf } from "../../cluster/cluster/state.ts";
+import { isMemberNode } from "../../identity/admin/openings.ts";
+import { changedIds, type Controller } from "../../kernel/controller.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { deploymentChooser } from "../../maintenance/rollout/desired-system.ts";
+import { rollouts } from "../../maintenance/rollout/state.ts";
+import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
+import { pools } from "../../workloads/pool/state.ts";
+import { roleBundles, versionsOf } from "../catalogue/state.ts";
+import { assignedAtOnce, AssignNodeRoles } from "./commands.ts";
+import { NodeRoleAssigned, NodeRoleReleased } from "./events.ts";
+import { nodeRoles, roleOf } from "./state.ts";
+
+const ofNodes = [agents, nodeRoles];
+const ofAll = [nodeClasses, roleBundles, hostDeployments, rollouts, pools, clusters];
+
+export const nodeRoleController: Controller = {
+  name: "node-roles",
+  watches: [...ofNodes, ...ofAll].map(({ name }) => name),
+  reconcile(world, wakeup) {
+    if (featureLevelOf(world) < NodeRoleAssigned.level) return [];
+    const isAll = wakeup.sweep || ofAll.some(({ name }) => changedIds(wakeup, name).length > 0);
+    const nodes = isAll
+      ? [...world.all(agents), ...world.all(nodeRoles)].map(({ id }) => id)
+      : ofNodes.flatMap(({ name }) => changedIds(wakeup, name));
+    const due = assignRoles(world, nodes)
+      .map(({ id }) => id)
+      .toSorted();
+    return Array.from({ length: Math.ceil(due.length / assignedAtOnce) }, (_, at) =>
+      AssignNodeRoles.of("all", { nodes: due.slice(at * assignedAtOnce, (at + 1) * assignedAtOnce) }),
+    );
+  },
+};
+
+export function assignRoles(world: World, nodes: readonly string[]): readonly DomainEvent[] {
+  // Made for the first node that has a role: most clusters have none.
+  let choose: ReturnType<typeof deploymentChooser> | undefined;
+  return [...new Set(nodes)].flatMap((node): readonly DomainEvent[] => {
+    const [row, role] = [world.get(nodeRoles, node)?.row, roleOf(world, node)];
+    if (role === undefined) return row === undefined ? [] : [NodeRoleReleased.of(node, {})];
+    const incarnation = world.get(agents, node)?.row.incarnation ?? 0;
+    const isSame = row?.incarnation === incarnation && row.role === role;
+    // From its first installation on, only a rollout changes a node.
+    if (isSame && row.report?.installed) return [];
+    choose ??= deploymentChooser(world);
+    // Members would all change at once, with no regard for the quorum.
+    const bundle = isMemberNode(world, node) ? null : chooseBundle(world, role, choose(node) ?? "");
+    return isSame && row.bundle === bundle ? [] : [NodeRoleAssigned.of(node, { role, bundle, incarnation })];
+  });
+}
+
+/**
+ * The highest sequence, unless the node's host deployment brings this role. Then it is what that has last rolled out to the end, so that
+ * a new node gets no version that is still on trial, or has failed it.
+ */
+function chooseBundle(world: World, role: string, deployment: string): string | null {
+  const ids = versionsOf(world, role).map(({ id }) => id);
+  const system = world.get(hostDeployments, deployment)?.row.system;
+  if (system?.driver !== "bundle" || system.role !== role) return ids[0] ?? null;
+  const { state, history = [] } = world.get(rollouts, deployment)?.row ?? {};
+  const left = new Set(history.flatMap((one) => (one.direction === "back" ? one.system : [])));
+  const proven = history.flatMap((one) => (one.end === "completed" && !left.has(one.system) ? one.system : []));
+  // Nodes that pulled their bundle have proven it without a rollout.
+  const pulled = ids.filter((id) => id !== system.digest && !left.has(id) && world.countBy(nodeRoles, "installed", id) > 0);
+  const candidates = state === "following" ? [system.digest] : [...proven, ...pulled, system.digest];
+  return candidates.find((id) => ids.includes(id)) ?? null;
+}

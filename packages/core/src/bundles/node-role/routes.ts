@@ -1,0 +1,63 @@
+/** The routes of nodes' roles. */
+import * as Schema from "effect/Schema";
+import { reject } from "../../kernel/command.ts";
+import { consistency, Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { RoleReport, RoleStep } from "./events.ts";
+import { nodeRoles, type NodeRoleRow } from "./state.ts";
+
+const NodeRoleAnswer = named(
+  "NodeRole",
+  Schema.Struct({ node: Schema.String, role: Schema.String, ...RoleReport.fields, steps: Schema.Array(RoleStep) }),
+);
+export type NodeRoleAnswer = typeof NodeRoleAnswer.Type;
+
+const unreported: RoleReport = {
+  state: "waiting",
+  why: "its agent has not reported on its role; one before release 0.6.0 cannot install it",
+  installed: null,
+  drift: [],
+  driftCount: 0,
+};
+
+const show = (node: string, { role, report, steps }: NodeRoleRow): NodeRoleAnswer => ({
+  node,
+  role,
+  ...(report ?? unreported),
+  steps,
+});
+
+export const nodeRoleRoutes = routeGroup("nodeRoles", "The nodes that have a role, and what they have installed.", {
+  list: route({
+    method: "GET",
+    path: "/v1/node-roles",
+    roles: readers,
+    summary: "The nodes that have a role",
+    description: paging,
+    query: { ...listQuery, role: Schema.optionalKey(Schema.String) },
+    success: named("NodeRoles", Schema.Struct({ index: Count, nodes: Schema.Array(NodeRoleAnswer), ...nextPage })),
+    list: {
+      name: "nodes",
+      tables: [nodeRoles],
+      show(rows, node, { query }): NodeRoleAnswer | undefined {
+        const row = rows.get(nodeRoles, node)?.row;
+        return row === undefined || row.role !== (query.role ?? row.role) ? undefined : show(node, row);
+      },
+    },
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/node-roles/{node}",
+    roles: readers,
+    summary: "A node's role, the steps of its installation, and its drift",
+    params: { node: Schema.String },
+    query: consistency,
+    success: NodeRoleAnswer,
+    read(world, { params: { node } }) {
+      const row = world.get(nodeRoles, node)?.row;
+      return row === undefined
+        ? reject("not_found", `node ${node.slice(0, 64)} has no role`, "see: aether bundle status")
+        : show(node, row);
+    },
+  }),
+});
