@@ -3,7 +3,7 @@
  * earlier runs, so one function serves the plan, the check for drift, the resumption after a power cut and the verification:
  * a component is installed when `plan` returns no step.
  */
-import type { BundleFile, Component } from "@aether/core/internal/bundles/format/role-index";
+import type { BundleFile, Component, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 
 /** Changes nothing, also where earlier components are not installed yet. `previous`: the same kind in the installed bundle. */
 export type Planner = (component: Component, host: LauncherHost, previous?: Component) => Promise<readonly Step[]>;
@@ -11,7 +11,10 @@ export type Planner = (component: Component, host: LauncherHost, previous?: Comp
 export interface Step {
   /** What differs, and what will be done: "net.core.rmem_max is 212992: set it to 25000000". It holds no secret. */
   readonly text: string;
-  /** Why it cannot be undone. Absent: restoring the files that it wrote, and then `undo`, takes it back. */
+  /**
+   * Why it cannot be undone. Once it has begun, its component's earlier steps stay too. Absent: restoring the files that it wrote, and
+   * then `undo`, takes it back. That is also done to a component that was cut after a write, before it is planned again.
+   */
   readonly noWayBack?: string;
   /** May be cut at any point. Rejects with a cause and a remedy. */
   apply(change: HostChange): Promise<void>;
@@ -20,6 +23,8 @@ export interface Step {
 export interface LauncherHost {
   /** "/", or in tests a folder that stands for it. Paths in this interface are the host's own, without it. */
   readonly root: string;
+  /** Of the bundle that the component belongs to. */
+  readonly index: RoleIndex;
   /** Values that are not in the bundle, by name: `--secret NAME=FILE`, or from the cluster. */
   readonly inputs: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;

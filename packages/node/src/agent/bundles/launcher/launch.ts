@@ -1,0 +1,264 @@
+/** One run of the launcher: admit, preflight, stage, plan, apply, verify, and commit or undo (docs/internals/bundles/launcher.md). */
+import { existsSync } from "node:fs";
+import { chmod, rm } from "node:fs/promises";
+import { errnoOf, makeFolder } from "@aether/cloud/internal/local/durable-file";
+import type { BundleFile, ComponentKind } from "@aether/core/internal/bundles/format/role-index";
+import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
+import { jsonEqual } from "@aether/core/internal/kernel/json";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { BundleSource } from "../../../host/role-bundle/source.ts";
+import { admitSignatures, admitSuccessor, keepSigners, nothingInstalled, readSigners, signersPath } from "./admit.ts";
+import type { LauncherHost } from "./component.ts";
+import { applyAll, findComponent, planAll, removableKinds, type Planners, type Work } from "./converge.ts";
+import { bundleText, LauncherFault, nameBundle } from "./events.ts";
+import type { BundleName, LauncherEvent, LauncherResult, PlannedStep, Verb } from "./events.ts";
+import { fileInspector, programRunner } from "./host.ts";
+import { hideSecrets, plainInputs, type Inputs } from "./inputs.ts";
+import { Journal } from "./journal.ts";
+import { runPreflight } from "./preflight.ts";
+import { addToHistory, lockState, readInstalled, statePath, writeInstalled, type Installed, type KeptBundle } from "./state.ts";
+import { listContents, Store } from "./store.ts";
+
+export interface LauncherOptions {
+  /** `plan` and `check` write nothing. `stage` fills the store and leaves the rest of the host alone. */
+  readonly verb: Verb;
+  /** Absent: the bundle of the unfinished run, or the installed one, from the store. The caller closes it. */
+  readonly source?: BundleSource | undefined;
+  /** Default: "/". Below any other root, programs are looked for in that root's /usr/bin and so on. */
+  readonly root?: string | undefined;
+  /** The host keeps them, in place of those that it had. Absent or null: those that it keeps. */
+  readonly trust?: SignerPolicy | null | undefined;
+  readonly inputs?: Inputs | undefined;
+  /** Stops the run without undoing it. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onEvent?: ((event: LauncherEvent) => void) | undefined;
+  readonly allowOlder?: boolean | undefined;
+  readonly replaceRole?: boolean | undefined;
+}
+
+/** What a run depends on besides the host's files. */
+export interface Surroundings {
+  readonly planners: Planners;
+  readonly launcherVersion: string;
+  readonly now: () => number;
+  /** In place of the host's programs. */
+  readonly run?: LauncherHost["run"];
+}
+
+interface Run extends Work {
+  readonly verb: Verb;
+  readonly bundle: KeptBundle;
+  readonly installed: Installed | null;
+  readonly unfinished: Journal | null;
+  readonly missing: readonly BundleFile[];
+}
+
+type Ending = Omit<LauncherResult, "bundle">;
+
+export class Launch {
+  readonly #options: LauncherOptions;
+  readonly #surroundings: Surroundings;
+  readonly #root: string;
+  readonly #signal: AbortSignal;
+  #bundle: BundleName | null;
+
+  constructor(options: LauncherOptions, surroundings: Surroundings) {
+    this.#options = options;
+    this.#surroundings = surroundings;
+    this.#root = options.root ?? "/";
+    this.#signal = options.signal ?? new AbortController().signal;
+    this.#bundle = options.source === undefined ? null : nameBundle(options.source);
+  }
+
+  /** Never rejects. */
+  async run(): Promise<LauncherResult> {
+    const { verb } = this.#options;
+    const ending = verb === "plan" || verb === "check" ? this.#observe() : this.#changeLocked();
+    const result = this.#toResult(await ending.catch((error: unknown) => this.#stopped("refused", error)));
+    this.#options.onEvent?.({ type: "ended", ...result });
+    return result;
+  }
+
+  async #observe(): Promise<Ending> {
+    // Only to see whether a run is under way: a check must not keep the operator's installation out.
+    await lockState(this.#root, "shared").then((release) => release());
+    const run = await this.#admit();
+    this.#announce(run);
+    if (run.verb === "plan") for (const file of run.missing) for await (const _ of run.store.fetch(file));
+    const steps = await this.#plan(run);
+    if (steps.length === 0 && isSettled(run)) return { outcome: "unchanged", steps };
+    if (run.unfinished !== null) this.#note("a run was cut before its end: aetherd bundle repair finishes it");
+    else if (run.installed?.id !== run.bundle.id)
+      this.#note(`this host has ${run.installed === null ? "no role bundle" : bundleText(run.installed.index)}`);
+    return { outcome: run.verb === "plan" ? "planned" : "drifted", steps };
+  }
+
+  async #changeLocked(): Promise<Ending> {
+    // Once before the lock, so that a refusal leaves a bare host without a state folder.
+    if (!existsSync(statePath(this.#root))) {
+      await this.#admit();
+      await makeFolder(statePath(this.#root), 0o755);
+      await chmod(statePath(this.#root), 0o755);
+    }
+    const release = await lockState(this.#root, "exclusive");
+    try {
+      const ending = await this.#change().catch((error: unknown) => this.#stopped("refused", error));
+      const past = { verb: this.#options.verb, at: this.#surroundings.now(), ...this.#toResult(ending) };
+      if (ending.outcome !== "unchanged" && ending.outcome !== "staged")
+        await addToHistory(this.#root, past).catch((error: unknown) => this.#note(`no history was kept: ${errorText(error)}`));
+      return ending;
+    } finally {
+      await release();
+    }
+  }
+
+  async #change(): Promise<Ending> {
+    const run = await this.#admit();
+    this.#announce(run);
+    await this.#stage(run);
+    if (run.verb === "stage") return { outcome: "staged", steps: [] };
+    const { trust = null, source } = this.#options;
+    if (trust !== null && source !== undefined && (await keepSigners(this.#root, trust)) === "replaced")
+      this.#note("the given signers replace those that this host had");
+    const resumed = await this.#resume(run);
+    const steps = await this.#plan(run);
+    if (steps.length === 0 && isSettled(run)) return { outcome: "unchanged", steps };
+    const { verb, bundle } = run;
+    const journal = resumed ?? (await Journal.begin(this.#root, { verb, at: this.#surroundings.now(), bundle }));
+    try {
+      await applyAll(run, journal);
+      await this.#commit(run, journal);
+    } catch (error) {
+      const ending = { ...this.#stopped("failed", error), steps: journal.steps };
+      return this.#signal.aborted ? ending : { ...ending, left: await this.#undoAll(journal) };
+    }
+    await this.#tidy(journal, run.store).catch((error: unknown) => this.#note(`old files stay: ${errorText(error)}`));
+    return { outcome: "changed", steps: journal.steps };
+  }
+
+  /** Writes nothing. */
+  async #admit(): Promise<Run> {
+    const [root, signal, { verb, source, trust, inputs: given = {} }] = [this.#root, this.#signal, this.#options];
+    const { planners, launcherVersion, now, run = programRunner(root, signal) } = this.#surroundings;
+    if (root === "/" && process.getuid?.() !== 0) throw new LauncherFault("preflight", "the launcher needs root", "run it with sudo");
+    const installed = await readInstalled(root);
+    const unfinished = await Journal.read(root, installed);
+    const cut = unfinished?.beginning.bundle;
+    const { id, index } = source ?? chooseKept(verb, installed, cut);
+    this.#bundle = nameBundle({ id, index });
+    if (source !== undefined) {
+      admitSignatures(source, trust ?? (await readSigners(signersPath(root))), now());
+      admitSuccessor(source, { ...this.#options, installed, unfinished: cut });
+    }
+    const inputs = { ...installed?.inputs, ...(cut?.id === id && cut.inputs), ...given };
+    const store = new Store(root, source, signal);
+    const missing = await store.listMissing(index);
+    const stagedBytes = sumBytes(listContents(index)) - sumBytes(missing);
+    const isFirst = installed === null && unfinished === null;
+    const neededBytes = verb === "check" ? 0 : Math.max(sumBytes(missing), isFirst ? index.requires.diskBytes - stagedBytes : 0);
+    await runPreflight({ root, run, index, launcherVersion, neededBytes, now: now() });
+    const host = { root, index, inputs, signal, run, inspect: fileInspector(root), read: (file: BundleFile) => store.read(file) };
+    const bundle = { id, index, inputs: plainInputs(inputs) };
+    return { verb, bundle, installed, unfinished, missing, host, store, planners, previous: installed?.index, emit: this.#emit };
+  }
+
+  #announce({ verb, bundle, unfinished, previous }: Run): void {
+    this.#emit({ type: "started", verb, bundle: nameBundle(bundle), isResumed: unfinished?.beginning.bundle.id === bundle.id });
+    for (const { kind } of previous?.components ?? [])
+      if (!removableKinds.includes(kind) && findComponent(bundle.index, kind) === undefined)
+        this.#note(`this bundle has no ${kind}: what the installed one has put there stays`);
+  }
+
+  /** All of it before the first step, so that a damaged bundle changes nothing. */
+  async #stage({ store, missing }: Run): Promise<void> {
+    const bytesTotal = sumBytes(missing);
+    let [bytes, toldAt] = [0, performance.now()];
+    for (const file of missing)
+      await store.stage(file, (more) => {
+        bytes += more;
+        if (performance.now() - toldAt < 1_000) return;
+        toldAt = performance.now();
+        this.#emit({ type: "staging", bytes, bytesTotal });
+      });
+    if (missing.length > 0) this.#emit({ type: "staging", bytes: bytesTotal, bytesTotal });
+  }
+
+  /** The journal to continue. The unfinished run of another bundle is undone, or its files would belong to no bundle. */
+  async #resume({ unfinished, bundle }: Run): Promise<Journal | null> {
+    if (unfinished === null) return null;
+    const isSame = unfinished.beginning.bundle.id === bundle.id;
+    if (!isSame) this.#note(`undoing the unfinished run of ${bundleText(unfinished.beginning.bundle.index)}`);
+    const left = isSame ? await this.#undo(unfinished, unfinished.listCut()) : await this.#undoAll(unfinished);
+    for (const text of left) this.#note(`not undone: ${text}`);
+    return isSame ? unfinished : null;
+  }
+
+  async #plan(run: Run): Promise<readonly PlannedStep[]> {
+    const steps = await planAll(run);
+    this.#emit({ type: "planned", steps });
+    return steps;
+  }
+
+  /** After a rollback there is no previous bundle, so that a second one cannot return to the bad one. */
+  #commit({ bundle, installed }: Run, { beginning: { run, verb } }: Journal): Promise<void> {
+    const replaced = installed === null || verb === "rollback" ? undefined : keptOf(installed);
+    const previous = installed?.id === bundle.id ? installed.previous : replaced;
+    return writeInstalled(this.#root, { format: 1, run, at: this.#surroundings.now(), ...bundle, ...(previous && { previous }) });
+  }
+
+  async #tidy(journal: Journal, store: Store): Promise<void> {
+    await journal.discard();
+    await rm(statePath(this.#root, "scratch"), { recursive: true, force: true });
+    const installed = await readInstalled(this.#root);
+    await store.prune([installed, installed?.previous].flatMap((kept) => kept?.index ?? []));
+  }
+
+  async #undoAll(journal: Journal): Promise<readonly string[]> {
+    const faults = await this.#undo(journal, journal.listChanged());
+    await journal.discard();
+    const final = journal.steps.filter(({ noWayBack }) => noWayBack !== undefined).map(({ kind, text }) => `${kind}: ${text}`);
+    return [...new Set(final), ...faults];
+  }
+
+  /** The signal does not stop it. */
+  async #undo(journal: Journal, kinds: readonly ComponentKind[]): Promise<readonly string[]> {
+    const faults: string[] = [];
+    for (const kind of kinds) {
+      faults.push(...(await journal.undo(kind, this.#surroundings.run ?? programRunner(this.#root))));
+      this.#emit({ type: "undone", kind });
+    }
+    return faults;
+  }
+
+  #stopped(outcome: "refused" | "failed", error: unknown): Ending {
+    if (this.#signal.aborted) {
+      const stop = { reason: "state", message: "the run was interrupted", hint: "run it again: it resumes" } as const;
+      return { outcome: "interrupted", steps: [], error: stop };
+    }
+    const hint = errnoOf(error) === "ENOSPC" ? "free some space and run it again" : "correct that and run it again";
+    const fault = error instanceof LauncherFault ? error : new LauncherFault("state", errorText(error), hint);
+    return { outcome, steps: [], error: { reason: fault.reason, message: fault.message, hint: fault.hint } };
+  }
+
+  #toResult = (ending: Ending): LauncherResult => hideSecrets({ ...ending, bundle: this.#bundle }, this.#options.inputs ?? {});
+  #emit = (event: LauncherEvent): void => this.#options.onEvent?.(hideSecrets(event, this.#options.inputs ?? {}));
+  #note = (text: string): void => this.#emit({ type: "note", text });
+}
+
+/** For a run without a source. Its signatures were verified when it came to this host. */
+function chooseKept(verb: Verb, installed: Installed | null, cut: KeptBundle | undefined): KeptBundle {
+  if (verb !== "rollback" && cut !== undefined) return cut;
+  if (installed === null) throw nothingInstalled();
+  // A cut upgrade is rolled back to the bundle that it began from.
+  if (verb !== "rollback" || (cut !== undefined && cut.id !== installed.id && cut.id !== installed.previous?.id)) return installed;
+  if (installed.previous !== undefined) return installed.previous;
+  const hint = "install an older one with --allow-older";
+  throw new LauncherFault("state", `this host keeps no bundle from before ${bundleText(installed.index)}`, hint);
+}
+
+const isSettled = ({ installed, unfinished, bundle }: Run): boolean =>
+  unfinished === null && installed?.id === bundle.id && jsonEqual(installed.inputs, bundle.inputs);
+
+const keptOf = ({ id, index, inputs }: KeptBundle): KeptBundle => ({ id, index, inputs });
+
+const sumBytes = (files: readonly BundleFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -1,0 +1,7 @@
+import { planFiles } from "./components/files.ts";
+import type { Planners } from "./launcher/converge.ts";
+
+/** One line for each kind of component. */
+export const planners: Planners = {
+  files: planFiles,
+};
