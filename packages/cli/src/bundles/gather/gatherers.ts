@@ -2,4 +2,18 @@ import type { ComponentKind } from "@aether/core/internal/bundles/format/role-in
 import type { Gatherer } from "./gatherer.ts";
 
 /** One line for each kind. They run in the order of installation. `files` and `debs` are not here: they run last, because the others add to them. */
-export const gatherers: Partial<Record<ComponentKind, Gatherer>> = {};
+export const gatherers: Partial<Record<ComponentKind, Gatherer>> = {
+  service_account: ({ service_account: accounts }) => Promise.resolve(accounts && { accounts }),
+  ssh: asWritten("ssh", ["openssh-server"]),
+  sudoers: asWritten("sudoers", ["sudo"]),
+  udev: asWritten("udev", ["udev"]),
+  os_tuning: asWritten("os_tuning", ["kmod"]),
+};
+
+/** For a component whose settings are its section of the spec. `packages` hold the programs that it needs on the host. */
+function asWritten(section: "ssh" | "sudoers" | "udev" | "os_tuning", packages: readonly string[]): Gatherer {
+  return (spec, context) => {
+    if (spec[section] !== undefined) context.needDebs(packages);
+    return Promise.resolve(spec[section]);
+  };
+}

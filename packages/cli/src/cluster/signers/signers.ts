@@ -16,7 +16,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLines } from "../../base/terminal/text-file.ts";
 import { changeOperators } from "../../identity/operator/record.ts";
-import { formatSigner, parseAllowedSigners } from "./allowed-signers.ts";
+import { formatSigner, parseAllowedSigners } from "@aether/node/internal/host/allowed-signers";
 
 type Shown = Answer<"signers", "get">;
 

@@ -3,6 +3,6 @@ import { list, record, text, type TypeOf } from "../format/shape.ts";
 
 export const debsSettings = record({
   /** Real packages, no virtual ones. The host gets each at the repository's version or keeps a newer one. apt adds what they need. */
-  install: list(text(/^[a-z0-9][a-z0-9+.-]+$/, "the name of a Debian package", 128), { most: 4_000 }),
+  packages: list(text(/^[a-z0-9][a-z0-9+.-]+$/, "the name of a Debian package", 128), { most: 4_000 }),
 });
 export type DebsSettings = TypeOf<typeof debsSettings>;

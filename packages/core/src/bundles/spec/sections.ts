@@ -1,4 +1,10 @@
 /** The top-level keys of a role's spec (docs/reference/role-bundle-spec.md). A kind of component adds its line here. */
+import { units } from "../components/files.ts";
+import { osTuningSettings } from "../components/os-tuning.ts";
+import { accounts } from "../components/service-account.ts";
+import { sshSettings } from "../components/ssh.ts";
+import { sudoersSettings } from "../components/sudoers.ts";
+import { udevSettings } from "../components/udev.ts";
 import { roleName, roleVersion } from "../format/parse-index.ts";
 import { line, optional, whole, type RecordOf } from "../format/shape.ts";
 import { aptSources, debs, distribution } from "./apt.ts";
@@ -12,6 +18,12 @@ export const specSections = {
   ubuntu: optional(distribution),
   apt_sources: optional(aptSources, []),
   debs: optional(debs, []),
+  service_account: optional(accounts),
+  ssh: optional(sshSettings),
+  sudoers: optional(sudoersSettings),
+  udev: optional(udevSettings),
+  os_tuning: optional(osTuningSettings),
+  units: optional(units),
   templates_dir: optional(line),
 };
 

@@ -25,7 +25,11 @@ export const planFiles: Planner = async (component, host, previous) => {
     ...(await planEach(units, ({ name, restart_on: watched = [] }) => {
       const isOwn = (path: string): boolean => path.endsWith(`/${name}`) || path.includes(`/${name}.d/`);
       const isWatched = (path: string): boolean => watched.some((one) => `${path}/`.startsWith(`${one}/`));
-      return planUnit(host, name, changed.some((path) => isOwn(path) || isWatched(path)));
+      return planUnit(
+        host,
+        name,
+        changed.some((path) => isOwn(path) || isWatched(path)),
+      );
     })),
   ];
 };

@@ -28,7 +28,11 @@ export const reloadSystemd = (host: LauncherHost): Step => ({
 /** Makes the unit enabled and running. `isOutdated`: earlier steps change what it has read. */
 export async function planUnit(host: LauncherHost, name: string, isOutdated: boolean): Promise<readonly Step[]> {
   if (!hasSystemd(host))
-    throw new LauncherFault("preflight", `${name} needs systemd, which does not run here`, "use a host that was booted with systemd");
+    throw new LauncherFault(
+      "preflight",
+      `${name} needs systemd, which does not run here`,
+      "use a host that was booted with systemd",
+    );
   const { isEnabled, isRunning, state } = await observeUnit(host, name);
   const enable: Step = {
     text: `${name} is not enabled: enable it`,

@@ -1,6 +1,6 @@
 /** Whether a bundle may be used on this host: its signatures, and its place after the installed one. */
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
-import { formatSigner, parseAllowedSigners } from "@aether/core/internal/identity/signature/allowed-signers";
+import { formatSigner, parseAllowedSigners } from "../../../host/allowed-signers.ts";
 import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { verifyIndex } from "../../../host/role-bundle/trust.ts";
@@ -57,10 +57,18 @@ export function admitSuccessor({ id, index }: Pick<BundleSource, "id" | "index">
   }
   const [given, present] = [bundleText(index), bundleText(installed.index)];
   if (verb === "repair")
-    throw new LauncherFault("sequence", `this host has ${present}, and the file is another bundle`, "use upgrade to change to it");
+    throw new LauncherFault(
+      "sequence",
+      `this host has ${present}, and the file is another bundle`,
+      "use upgrade to change to it",
+    );
   if (index.role !== installed.index.role) {
     if (replaceRole) return;
-    throw new LauncherFault("role", `this host has ${present}, not the role ${index.role}`, "if that is meant, say --replace-role");
+    throw new LauncherFault(
+      "role",
+      `this host has ${present}, not the role ${index.role}`,
+      "if that is meant, say --replace-role",
+    );
   }
   if (index.sequence === installed.index.sequence) {
     const message = `${given} has the sequence of the installed bundle, and other content`;

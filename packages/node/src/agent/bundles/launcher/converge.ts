@@ -1,6 +1,11 @@
 /** Plans the components of one bundle, applies their steps, and verifies by planning again. */
 import { join } from "node:path";
-import { componentKinds, type Component, type ComponentKind, type RoleIndex } from "@aether/core/internal/bundles/format/role-index";
+import {
+  componentKinds,
+  type Component,
+  type ComponentKind,
+  type RoleIndex,
+} from "@aether/core/internal/bundles/format/role-index";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { findOwner } from "./accounts.ts";
 import type { HostChange, LauncherHost, Planner, Step } from "./component.ts";

@@ -44,4 +44,10 @@ export async function runChecked(host: Pick<LauncherHost, "run">, words: Words, 
   throw new Error(`${words.slice(0, 4).join(" ")} failed: ${lastLines(stderr.trim() === "" ? stdout : stderr)}`);
 }
 
-export const lastLines = (text: string, count = 6): string => text.trim().split(/\s*\n\s*/).slice(-count).join("; ").slice(-1_000);
+export const lastLines = (text: string, count = 6): string =>
+  text
+    .trim()
+    .split(/\s*\n\s*/)
+    .slice(-count)
+    .join("; ")
+    .slice(-1_000);

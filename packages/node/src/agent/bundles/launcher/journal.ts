@@ -136,7 +136,12 @@ export class Journal {
   #listUndoable(kind: ComponentKind): readonly Entry[] {
     const own = this.#entries.filter((entry) => entry.kind === kind);
     const isFinal = (entry: Entry): boolean => entry.type === "step" && entry.noWayBack !== undefined;
-    const rest = own.slice(Math.max(0, own.findLastIndex((entry) => entry.type === "undone" || isFinal(entry))));
+    const rest = own.slice(
+      Math.max(
+        0,
+        own.findLastIndex((entry) => entry.type === "undone" || isFinal(entry)),
+      ),
+    );
     const first = rest.findIndex((entry) => entry.type === "step" && !isFinal(entry));
     return first === -1 ? [] : rest.slice(first).filter(({ type }) => ["file", "folder", "undo"].includes(type));
   }

@@ -22,6 +22,8 @@ import { listContents, Store } from "./store.ts";
 export interface LauncherOptions {
   /** `plan` and `check` write nothing. `stage` fills the store and leaves the rest of the host alone. */
   readonly verb: Verb;
+  /** Of the Aether that runs this. */
+  readonly launcherVersion: string;
   /** Absent: the bundle of the unfinished run, or the installed one, from the store. The caller closes it. */
   readonly source?: BundleSource | undefined;
   /** Default: "/". Below any other root, programs are looked for in that root's /usr/bin and so on. */
@@ -39,7 +41,6 @@ export interface LauncherOptions {
 /** What a run depends on besides the host's files. */
 export interface Surroundings {
   readonly planners: Planners;
-  readonly launcherVersion: string;
   readonly now: () => number;
   /** In place of the host's programs. */
   readonly run?: LauncherHost["run"];
@@ -138,9 +139,14 @@ export class Launch {
 
   /** Writes nothing. */
   async #admit(): Promise<Run> {
-    const [root, signal, { verb, source, trust, inputs: given = {} }] = [this.#root, this.#signal, this.#options];
-    const { planners, launcherVersion, now, run = programRunner(root, signal) } = this.#surroundings;
-    if (root === "/" && process.getuid?.() !== 0) throw new LauncherFault("preflight", "the launcher needs root", "run it with sudo");
+    const [root, signal, { verb, source, trust, launcherVersion, inputs: given = {} }] = [
+      this.#root,
+      this.#signal,
+      this.#options,
+    ];
+    const { planners, now, run = programRunner(root, signal) } = this.#surroundings;
+    if (root === "/" && process.getuid?.() !== 0)
+      throw new LauncherFault("preflight", "the launcher needs root", "run it with sudo");
     const installed = await readInstalled(root);
     const unfinished = await Journal.read(root, installed);
     const cut = unfinished?.beginning.bundle;
@@ -250,7 +256,8 @@ function chooseKept(verb: Verb, installed: Installed | null, cut: KeptBundle | u
   if (verb !== "rollback" && cut !== undefined) return cut;
   if (installed === null) throw nothingInstalled();
   // A cut upgrade is rolled back to the bundle that it began from.
-  if (verb !== "rollback" || (cut !== undefined && cut.id !== installed.id && cut.id !== installed.previous?.id)) return installed;
+  if (verb !== "rollback" || (cut !== undefined && cut.id !== installed.id && cut.id !== installed.previous?.id))
+    return installed;
   if (installed.previous !== undefined) return installed.previous;
   const hint = "install an older one with --allow-older";
   throw new LauncherFault("state", `this host keeps no bundle from before ${bundleText(installed.index)}`, hint);

@@ -31,7 +31,9 @@ async function checkRelease({ root, index }: Candidate): Promise<Finding> {
   const text = (await readIfThere(join(root, "etc/os-release"))) ?? "";
   const read = (key: string): string => new RegExp(`^${key}=["']?([^"'\\n]*)`, "m").exec(text)?.[1] ?? "unknown";
   const [found, wanted] = [`${read("ID")} ${read("VERSION_CODENAME")}`, `${index.requires.os.id} ${index.requires.os.codename}`];
-  return found === wanted ? null : [`the bundle is for ${wanted}, and this host runs ${found}`, "build it for the host's release"];
+  return found === wanted
+    ? null
+    : [`the bundle is for ${wanted}, and this host runs ${found}`, "build it for the host's release"];
 }
 
 function checkProcessor({ index: { requires } }: Candidate): Finding {
@@ -42,7 +44,10 @@ function checkProcessor({ index: { requires } }: Candidate): Finding {
 
 function checkLauncher({ index: { requires }, launcherVersion }: Candidate): Finding {
   if (compareVersions(launcherVersion, requires.launcher) >= 0) return null;
-  return [`the bundle needs Aether ${requires.launcher}, and this is ${launcherVersion}`, "use the launcher that the bundle carries"];
+  return [
+    `the bundle needs Aether ${requires.launcher}, and this is ${launcherVersion}`,
+    "use the launcher that the bundle carries",
+  ];
 }
 
 const kindsWithServices: readonly ComponentKind[] = ["docker", "rke2", "aether"];
@@ -50,7 +55,10 @@ const kindsWithServices: readonly ComponentKind[] = ["docker", "rke2", "aether"]
 function checkSystemd({ root, index }: Candidate): Finding {
   const needing = index.components.find(({ kind }) => kindsWithServices.includes(kind));
   if (needing === undefined || existsSync(join(root, "run/systemd/system"))) return null;
-  return [`the component ${needing.kind} needs systemd, which does not run here`, "install on a host that was booted with systemd"];
+  return [
+    `the component ${needing.kind} needs systemd, which does not run here`,
+    "install on a host that was booted with systemd",
+  ];
 }
 
 async function checkDisk({ root, neededBytes }: Candidate): Promise<Finding> {

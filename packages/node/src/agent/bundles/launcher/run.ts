@@ -1,13 +1,12 @@
 /** The launcher as its callers see it: `aetherd bundle`, and the agent. */
-import manifest from "../../../../../cli/package.json" with { type: "json" };
 import { planners } from "../planners.ts";
 import type { LauncherResult } from "./events.ts";
 import { Launch, type LauncherOptions, type Surroundings } from "./launch.ts";
 
 /** Never rejects: a refusal or a failure is its result. Tests replace parts of `surroundings`. */
 export const runLauncher = (options: LauncherOptions, surroundings: Partial<Surroundings> = {}): Promise<LauncherResult> =>
-  new Launch(options, { planners, launcherVersion: manifest.version, now: Date.now, ...surroundings }).run();
+  new Launch(options, { planners, now: Date.now, ...surroundings }).run();
 
 /** Returns to the bundle before the installed one, from the store. An upgrade that was cut is undone instead. */
-export const rollBack = (options: Pick<LauncherOptions, "root" | "inputs" | "signal" | "onEvent">): Promise<LauncherResult> =>
+export const rollBack = (options: Omit<LauncherOptions, "verb" | "source">): Promise<LauncherResult> =>
   runLauncher({ ...options, verb: "rollback" });

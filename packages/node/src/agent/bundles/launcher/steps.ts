@@ -28,7 +28,8 @@ export async function planFile(
   const [found, owner, mode] = [await host.inspect(path), await findOwner(host.root, options.owner), options.mode ?? 0o644];
   const step = (text: string): readonly Step[] => [{ text, apply: (change) => change.write(path, content, options) }];
   if (found === null) return step(`${path} is missing: write it`);
-  if (found.digest !== (typeof content === "string" ? digestOf(content) : content.digest)) return step(`${path} differs: replace it`);
+  if (found.digest !== (typeof content === "string" ? digestOf(content) : content.digest))
+    return step(`${path} differs: replace it`);
   if (found.mode !== mode) return step(`${path} has mode ${octal(found.mode)}: set it to ${octal(mode)}`);
   if (found.uid === owner?.uid && found.gid === owner.gid) return [];
   return step(`${path} belongs to ${found.uid}:${found.gid}: give it to ${options.owner ?? "root"}`);
@@ -37,7 +38,9 @@ export async function planFile(
 const octal = (mode: number): string => mode.toString(8).padStart(4, "0");
 
 export const planRemoval = async (host: LauncherHost, path: string): Promise<readonly Step[]> =>
-  (await host.inspect(path)) === null ? [] : [{ text: `${path} is no longer in the bundle: remove it`, apply: (to) => to.remove(path) }];
+  (await host.inspect(path)) === null
+    ? []
+    : [{ text: `${path} is no longer in the bundle: remove it`, apply: (to) => to.remove(path) }];
 
 /** `flatMap` for planners: one after the other, so that thousands of files need one descriptor. */
 export async function planEach<T>(things: Iterable<T>, plan: (thing: T) => Promise<readonly Step[]>): Promise<readonly Step[]> {

@@ -11,7 +11,7 @@ import type { LauncherOptions, Surroundings } from "../launcher/launch.ts";
 import { runLauncher } from "../launcher/run.ts";
 
 export const testKey = makeKey("release");
-export const testTrust = { signers: [{ principals: "release", key: testKey.key }], threshold: 1 };
+export const testTrust = { signers: [testKey.signer], threshold: 1 };
 
 /** Signed by `testKey`, for this processor. */
 export const signedBundle = (options: TestBundleOptions = {}) =>
@@ -42,11 +42,17 @@ export function makeFakeRoot(programs: FakePrograms = {}, surroundings: Partial<
   const [calls, events]: [Words[], LauncherEvent[]] = [[], []];
   const run: LauncherHost["run"] = async (words, options = {}) => {
     calls.push(words);
-    const answer = (await programs[words[0]]?.(words.slice(1), options)) ?? { code: null, stderr: `${words[0]} is not installed` };
+    const answer = (await programs[words[0]]?.(words.slice(1), options)) ?? {
+      code: null,
+      stderr: `${words[0]} is not installed`,
+    };
     return { code: 0, stdout: "", stderr: "", ...answer };
   };
   const launch = (verb: Verb, source?: LauncherOptions["source"], options: Partial<LauncherOptions> = {}) =>
-    runLauncher({ verb, source, root, trust: testTrust, onEvent: (event) => events.push(event), ...options }, { run, ...surroundings });
+    runLauncher(
+      { verb, source, root, launcherVersion: "0.6.0", trust: testTrust, onEvent: (event) => events.push(event), ...options },
+      { run, ...surroundings },
+    );
   const read = (path: string): string => readFileSync(join(root, path), "utf8");
   return { root, programs, calls, events, write, read, launch, snapshot: () => snapshot(root) };
 }
