@@ -4,6 +4,7 @@ import { agentHostCommands } from "./agent/host-commands.ts";
 import { agentCommands } from "./agent/commands.ts";
 import { applyCommand } from "./apply/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
+import { claimCommands } from "./claim/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
 import { hostCommands } from "./hosts/commands.ts";
@@ -14,6 +15,7 @@ import { settingCommands } from "./settings/commands.ts";
 import { signerCommands } from "./signers/commands.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
 import { commandsByMachine } from "../metal/machine/commands.ts";
+import { nodeBootstrapCommand } from "../bundles/bootstrap/commands.ts";
 
 export const cluster: Domain = {
   heading: "Cluster",
@@ -32,10 +34,12 @@ export const cluster: Domain = {
   ],
   commands: [
     ...clusterCommands,
+    ...claimCommands,
     ...upgradeCommands,
     applyCommand,
     ...signerCommands,
     ...nodeCommands,
+    nodeBootstrapCommand,
     ...commandsByMachine(nodeCommands),
     inventoryCommand,
     ...tokenCommands,

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { readPerson } from "../pki/person.ts";
-import type { Invocation, Run } from "../terminal/command.ts";
+import type { Run } from "../terminal/command.ts";
 import { exit, Failure, usage } from "../terminal/failure.ts";
 import { momentText } from "../terminal/moment.ts";
 import { printResult } from "../terminal/result.ts";
@@ -26,25 +26,45 @@ export const run: Run = async (call, shell) => {
   const endpoint = givenEndpoint(call);
   const endpoints = endpoint === undefined ? access.endpoints : [endpoint];
   if (endpoints.length === 0) throw usage("the access file names no endpoint", "name a member with --endpoint HOST:PORT");
-  const context = {
-    ...(await placeFor(access, call, shell.home)),
-    cluster: { id: person.clusterId, name: access.cluster },
-    endpoints,
-  };
-  await writeDurably(context.ca, access.cas);
-  await writeDurably(context.key, access.key, 0o600);
-  await writeDurably(context.certificate, person.certificate.toString());
-  await saveContext(shell.home, context, true);
+  const context = await saveAccess(
+    { ...access, endpoints },
+    { name: call.text("name"), replace: call.switched("replace") },
+    shell.home,
+  );
   const { name, role, until } = person;
   const words = `commands now go to ${context.name}, as ${role} ${name} (until ${momentText(until)})`;
   printResult(call, shell, { current: context.name, cluster: context.cluster, endpoints, name, role, until }, words);
   return exit.done;
 };
 
+interface Naming {
+  readonly name?: string | undefined;
+  readonly replace?: boolean;
+}
+
+/** Makes a context of it, and makes that the current one. */
+export async function saveAccess(access: ParsedAccess, naming: Naming, home: string): Promise<Context> {
+  const { person, endpoints } = access;
+  const context = {
+    ...(await placeFor(access, naming, home)),
+    cluster: { id: person.clusterId, name: access.cluster },
+    endpoints,
+  };
+  await writeDurably(context.ca, access.cas);
+  await writeDurably(context.key, access.key, 0o600);
+  await writeDurably(context.certificate, person.certificate.toString());
+  await saveContext(home, context, true);
+  return context;
+}
+
 type Place = Pick<Context, "name" | "ca" | "certificate" | "key">;
 
 /** The context's name and files. Without --replace only the same person's access to the same cluster is overwritten. */
-async function placeFor({ cluster, person }: ParsedAccess, call: Invocation, home: string): Promise<Place> {
+async function placeFor(
+  { cluster, person }: ParsedAccess,
+  { name: given, replace = false }: Naming,
+  home: string,
+): Promise<Place> {
   const { contexts } = await readContexts(home);
   const folder = clusterFolder(home, cluster);
   const madeHere = existsSync(folder.journal)
@@ -57,13 +77,12 @@ async function placeFor({ cluster, person }: ParsedAccess, call: Invocation, hom
       `another cluster called ${cluster} was made in ${home}`,
       "set AETHER_HOME to another folder for this one",
     );
-  const given = call.text("name");
   if (given !== undefined && !namePattern.test(given))
     throw usage(`--name ${JSON.stringify(given)} cannot be a context's name`, "use letters, digits and . _ - @");
   const names = given === undefined ? [cluster, `${person.name}@${cluster}`] : [given];
   for (const name of names) {
     const known = contexts.find((context) => context.name === name);
-    if (known !== undefined && !call.switched("replace")) {
+    if (known !== undefined && !replace) {
       const holder = await readPerson(known.certificate);
       if (known.cluster.id !== person.clusterId || (holder !== null && holder.name !== person.name)) continue;
       if (holder !== null && holder.issue > person.issue)

@@ -1,4 +1,6 @@
 import type { ComponentKind } from "@aether/core/internal/bundles/format/role-index";
+import { gatherAether } from "./aether.ts";
+import { gatherDepot } from "./depot.ts";
 import type { Gatherer } from "./gatherer.ts";
 
 /** One line for each kind. They run in the order of installation. `files` and `debs` are not here: they run last, because the others add to them. */
@@ -8,6 +10,8 @@ export const gatherers: Partial<Record<ComponentKind, Gatherer>> = {
   sudoers: asWritten("sudoers", ["sudo"]),
   udev: asWritten("udev", ["udev"]),
   os_tuning: asWritten("os_tuning", ["kmod"]),
+  aether: gatherAether,
+  depot: gatherDepot,
 };
 
 /** For a component whose settings are its section of the spec. `packages` hold the programs that it needs on the host. */

@@ -40,7 +40,7 @@ export function systemdUnit(folder: string): Supervisor {
   };
 }
 
-function systemctl(...words: readonly string[]): string {
+export function systemctl(...words: readonly string[]): string {
   const { status, stdout, stderr, error } = runToEndSync("systemctl", words, { timeout: 60_000 });
   if (status === 0) return stdout.trim();
   const message = `systemctl ${words.join(" ")} failed: ${error?.message ?? stderr.trim()}`;

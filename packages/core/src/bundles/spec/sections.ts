@@ -1,4 +1,6 @@
 /** The top-level keys of a role's spec (docs/reference/role-bundle-spec.md). A kind of component adds its line here. */
+import { aetherSection } from "../components/aether.ts";
+import { depotSection } from "../components/depot.ts";
 import { units } from "../components/files.ts";
 import { osTuningSettings } from "../components/os-tuning.ts";
 import { accounts } from "../components/service-account.ts";
@@ -24,6 +26,8 @@ export const specSections = {
   udev: optional(udevSettings),
   os_tuning: optional(osTuningSettings),
   units: optional(units),
+  aether: optional(aetherSection),
+  depot: optional(depotSection),
   templates_dir: optional(line),
 };
 

@@ -5,15 +5,16 @@
  * proof. A proof is an HMAC under the token in the machine's join file. Anybody may connect: only the proofs count. The bundle is on disk
  * before it is acknowledged; until then the machine is no node, and the provisioner may try again.
  */
-import { constants, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { createServer, type Server } from "node:https";
+import type { Server } from "node:https";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { Log } from "../../base/process/log.ts";
 import { makeOwnKey, type OwnKey } from "../../base/pki/self-signed.ts";
+import { createAnonymousServer, readBody } from "./anonymous-server.ts";
 import { keyFingerprint, type JoinFile } from "./join-file.ts";
 import { buildNodeFiles, joinBundleBytesMax } from "./join-bundle.ts";
 import { freshNonce, isNonce, isSameProof, provisionerProof, nodeProof, type Encounter } from "./proof.ts";
@@ -47,10 +48,7 @@ export interface ListenerOptions {
 /** joined: a provisioner has made this a node; tooLong: nobody has in time; stopped: by the signal. */
 export type WaitEnded = "joined" | "tooLong" | "stopped";
 
-const connectionsMax = 64;
-const connectionsOfOneAddressMax = 8;
 const helloBytesMax = 1_024;
-const connectionMs = 30_000;
 const refusalDefaultMs = 1_000;
 /** Refusals that get a line of their own; then each thousandth. */
 const refusalLinesMax = 50;
@@ -87,22 +85,7 @@ class EnrollmentListener {
     this.#o = o;
     this.#own = own;
     this.#tlsKey = keyFingerprint(new X509Certificate(own.certificate).publicKey);
-    this.#server = createServer({
-      key: own.key,
-      cert: own.certificate,
-      minVersion: "TLSv1.3",
-      secureOptions: constants.SSL_OP_NO_TICKET,
-      handshakeTimeout: 5_000,
-      maxHeaderSize: 8 * 1024,
-      headersTimeout: 5_000,
-      requestTimeout: 15_000,
-      keepAliveTimeout: 15_000,
-      connectionsCheckingInterval: 1_000,
-    });
-    this.#server.maxConnections = connectionsMax;
-    this.#server.on("connection", (socket: Socket) => this.#admitSocket(socket));
-    this.#server.on("tlsClientError", (_error, socket) => socket.destroy());
-    this.#server.on("clientError", (_error, socket) => socket.destroy());
+    this.#server = createAnonymousServer(own, this.#sockets);
     this.#server.on("request", (req, res) => this.#serve(req, res));
   }
 
@@ -134,19 +117,6 @@ class EnrollmentListener {
     await Promise.race([closed, sleep(graceMs, undefined, { ref: false })]);
     for (const socket of this.#sockets) socket.destroy();
     await closed;
-  }
-
-  #admitSocket(socket: Socket): void {
-    const from = socket.remoteAddress ?? "";
-    let same = 0;
-    for (const other of this.#sockets) if (other.remoteAddress === from) same += 1;
-    if (same >= connectionsOfOneAddressMax) return void socket.destroy();
-    this.#sockets.add(socket);
-    const late = setTimeout(() => socket.destroy(), connectionMs);
-    socket.once("close", () => {
-      clearTimeout(late);
-      this.#sockets.delete(socket);
-    });
   }
 
   #serve(req: IncomingMessage, res: ServerResponse): void {
@@ -239,16 +209,4 @@ function nonceIn(body: Buffer): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Null when it is longer than `bytesMax`; what is more is not kept. */
-async function readBody(req: IncomingMessage, bytesMax: number): Promise<Buffer | null> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of req) {
-    bytes += (chunk as Buffer).length;
-    if (bytes > bytesMax) return null;
-    chunks.push(chunk as Buffer);
-  }
-  return Buffer.concat(chunks);
 }

@@ -17,7 +17,7 @@ export async function readSigners(path: string): Promise<SignerPolicy | null> {
   return { signers, threshold: Number(/^# threshold (\d+)$/m.exec(text)?.[1] ?? 1) };
 }
 
-const formatSigners = ({ signers, threshold }: SignerPolicy): string =>
+export const formatSigners = ({ signers, threshold }: SignerPolicy): string =>
   `${[`# threshold ${threshold}`, ...signers.map(formatSigner)].join("\n")}\n`;
 
 export const signersPath = (root: string): string => statePath(root, "allowed_signers");

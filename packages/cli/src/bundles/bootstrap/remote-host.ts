@@ -1,0 +1,123 @@
+/** A host that is being bootstrapped, through the operator's own ssh. */
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import type { Logins } from "@aether/cloud/internal/hosts/logins";
+import { lastWords, plainLines } from "@aether/cloud/internal/hosts/program";
+import { blobOf, type BlobRef } from "@aether/core/internal/bundles/format/role-index";
+import { toHost, type Host } from "@aether/core/internal/config/hosts-settings";
+import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { LauncherEvent, LauncherResult } from "@aether/node/internal/agent/bundles/launcher/events";
+import { listContents } from "@aether/node/internal/agent/bundles/launcher/store";
+import { blobEntry, folderInDepot, indexEntry, signatureEntry } from "@aether/node/internal/host/role-bundle/layout";
+import type { BundleSource } from "@aether/node/internal/host/role-bundle/source";
+import { verifiedBlob } from "@aether/node/internal/host/role-bundle/verified";
+import { padding, tarEnd, tarHeader } from "@aether/node/internal/host/tar";
+import { onHosts } from "../../base/provider/hosts-access.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import {
+  cleanScript,
+  factsScript,
+  joinScript,
+  launchScript,
+  receiveScript,
+  unpackScript,
+  type Invitation,
+  type Launch,
+} from "./scripts.ts";
+
+/** The values of each word that `factsScript` prints. */
+export type HostFacts = (word: "system" | "architecture" | "installed" | "cluster" | "stored" | "uploaded") => readonly string[];
+
+const again = "run the same command again, it goes on";
+
+export class RemoteHost {
+  readonly #logins: Logins;
+  readonly #host: Host;
+
+  constructor(logins: Logins, login: string) {
+    this.#logins = logins;
+    this.#host = { ...toHost({ address: login }, 0), login };
+  }
+
+  async readFacts(): Promise<HostFacts> {
+    const lines = plainLines(await this.#run("look at the host", factsScript));
+    return (word) => lines.flatMap((line) => (line.startsWith(`${word} `) ? line.slice(word.length + 1) : []));
+  }
+
+  /** Resolves with the bytes of the blobs that the host lacked. */
+  async send(source: BundleSource, facts: HostFacts, say: (text: string) => void): Promise<number> {
+    const [stored, uploaded] = [new Set(facts("stored")), new Set(facts("uploaded"))];
+    const blobs = listContents(source.index)
+      .filter(({ digest }) => !stored.has(digest.slice(7)))
+      .map(blobOf)
+      .filter(({ digest }) => !uploaded.has(digest.slice(7)));
+    const total = blobs.reduce((sum, { bytes }) => sum + bytes, 0);
+    const archive = Readable.from(
+      uploadBytes(source, blobs, (bytes) => say(`sending ${bytesText(total)}: ${Math.floor((10 * bytes) / total) * 10} %`)),
+    );
+    // When the depot fails, the host only sees its input end.
+    await this.#run("receive the role bundle", receiveScript, archive).catch((error: unknown) => {
+      throw archive.errored instanceof Error && archive.errored.name !== "AbortError" ? archive.errored : error;
+    });
+    await this.#follow("unpack the launcher", unpackScript(source.index.launcher));
+    return total;
+  }
+
+  async launch(launch: Launch, onEvent: (event: LauncherEvent) => void): Promise<LauncherResult> {
+    let result: LauncherResult | undefined;
+    await this.#follow("run the launcher", launchScript(launch), (value) => {
+      const event = value as LauncherEvent;
+      if (event.type === "ended") result = event;
+      else onEvent(event);
+    }).catch((error: unknown) => {
+      if (result === undefined) throw error;
+    });
+    if (result === undefined) throw new Failure(exit.failed, "the launcher ended without a result", again);
+    return result;
+  }
+
+  /** Resolves with the node's name. */
+  async join(invitation: Invitation | null, timeoutMs: number): Promise<string> {
+    let name = "";
+    await this.#follow("join the cluster", joinScript(invitation, timeoutMs), (value) => {
+      if ("name" in value) name = String(value.name);
+    });
+    return name;
+  }
+
+  clean = (): Promise<string> => this.#run("remove the upload", cleanScript);
+
+  #run(what: string, script: string, input?: Readable): Promise<string> {
+    return onHosts(() => this.#logins.run(this.#host, what, script, input));
+  }
+
+  /** For a script that may take long, and prints JSON lines. ssh notices a host that has died. */
+  async #follow(what: string, script: string, onValue: (value: object) => void = () => {}): Promise<void> {
+    const program = await onHosts(() => this.#logins.start(this.#host, script));
+    program.child.stdin.end();
+    for await (const line of createInterface({ input: program.child.stdout })) {
+      const value = parseJson(line);
+      if (isRecord(value)) onValue(value);
+    }
+    const ended = await program.ended;
+    if (ended.code !== 0) throw new Failure(exit.failed, `${what} on ${this.#host.name}: ${lastWords(ended)}`, again);
+  }
+}
+
+async function* uploadBytes(source: BundleSource, blobs: readonly BlobRef[], onBytes: (sent: number) => void) {
+  const folder = folderInDepot("", source.index);
+  const texts = source.signatures.map((text, at) => [signatureEntry(at), Buffer.from(text)] as const);
+  for (const [name, bytes] of [[indexEntry, source.indexBytes] as const, ...texts])
+    yield Buffer.concat([tarHeader({ name: `${folder}/${name}`, size: bytes.length }), bytes, padding(bytes.length)]);
+  let sent = 0;
+  for (const blob of blobs) {
+    yield tarHeader({ name: blobEntry(blob), size: blob.bytes });
+    for await (const chunk of verifiedBlob(source, blob)) {
+      onBytes((sent += chunk.length));
+      yield chunk;
+    }
+    yield padding(blob.bytes);
+  }
+  yield tarEnd;
+}

@@ -1,0 +1,53 @@
+#!/bin/bash
+# debian-guest.sh FOLDER: makes FOLDER/{kernel,initrd,disk}: Debian 12 as its installer leaves it with "SSH server" alone, from this computer's mirror.
+# It has no sudo, no Node.js and no package lists. Only the shell on a virtio port is the test's.
+set -euo pipefail
+umask 022
+PATH=$PATH:/usr/sbin:/sbin
+[ ! -d "$1" ] || exit 0
+rm -rf "$1.new"
+mkdir -p "$1.new"/boot/{bin,dev,mnt}
+cd "$1.new"
+mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -m1 '/debian/\?$')
+unshare --mount mmdebstrap --quiet --mode=root --variant=minbase --aptopt='Acquire::Retries "3"' \
+  --include=systemd,systemd-sysv,dbus,udev,kmod,procps,iproute2,openssh-server \
+  --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' bookworm root "$mirror"
+rm -f root/etc/dpkg/dpkg.cfg.d/99mmdebstrap root/etc/apt/apt.conf.d/99mmdebstrap root/etc/ssh/ssh_host_*
+
+# The kernel is unpacked, not installed: QEMU loads it, and an initramfs of Debian's takes long to unpack under emulation.
+apt-get download -qq -o Acquire::Retries=3 "$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: \(linux-image.*\)/\1/p')"
+dpkg-deb --fsys-tarfile linux-image*.deb | tar -xp -C root --keep-directory-symlink
+mv root/boot/vmlinuz-* kernel
+chroot root depmod "$(ls root/lib/modules)"
+
+: >root/etc/resolv.conf
+: >root/etc/machine-id
+rm root/etc/hostname
+echo '/dev/vda / ext4 defaults,noinit_itable 0 0' >root/etc/fstab
+cat >root/etc/systemd/system/test-shell.service <<'END'
+[Service]
+Environment=HOME=/root
+ExecStart=/bin/sh -c 'until [ -e /dev/virtio-ports/shell ]; do sleep 0.2; done; exec <>/dev/virtio-ports/shell >&0; echo ready; exec sh'
+Restart=always
+[Install]
+WantedBy=multi-user.target
+END
+systemctl --quiet --root root enable test-shell.service
+systemctl --quiet --root root mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service getty-static.service
+mke2fs -q -t ext4 -d root disk 12G
+
+modules="virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk"
+for module in $modules; do find root/lib/modules -name "$module.ko*" -exec cp {} boot/ \;; done
+cp "$(command -v busybox)" boot/bin/
+cat >boot/init <<END
+#!/bin/busybox sh
+/bin/busybox --install -s /bin
+mount -t devtmpfs dev /dev
+for module in $modules; do insmod /\$module.ko*; done
+mount -t ext4 -o noinit_itable /dev/vda /mnt
+exec switch_root /mnt /sbin/init
+END
+chmod +x boot/init
+(cd boot && find . | busybox cpio -o -H newc) >initrd
+rm -rf boot root ./*.deb
+mv "$1.new" "$1"

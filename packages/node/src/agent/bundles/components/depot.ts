@@ -1,0 +1,70 @@
+/** Enters the bundles that a management bundle carries in the catalogue of the cluster that this host has started. */
+import { mkdir, rm, symlink } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { depotSettings, type DepotSettings } from "@aether/core/internal/bundles/components/depot";
+import type { Component } from "@aether/core/internal/bundles/format/role-index";
+import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { folderInDepot } from "../../../host/role-bundle/layout.ts";
+import { readSigners, signersPath } from "../launcher/admit.ts";
+import type { HostChange, LauncherHost, Planner } from "../launcher/component.ts";
+import { runChecked } from "../launcher/host.ts";
+import { readSettings } from "../launcher/steps.ts";
+import { commandPath } from "./aether/commands.ts";
+import { asConsole, readManagementHost, startsCluster } from "./aether/management.ts";
+
+type Carried = DepotSettings["bundles"];
+
+/** Links into the launcher's store, for the time of the push. */
+const folder = "/var/lib/aether-management/depot";
+
+export const planDepot: Planner = async (component, host) => {
+  const settings = readSettings(depotSettings, component);
+  if (!(await startsCluster(host))) return [];
+  const held = await readCatalogue(host);
+  // An operator may have pushed a newer one, and removed this.
+  const missing = settings.bundles.filter(
+    ({ role, sequence }) => !(held ?? []).some((one) => one.role === role && one.sequence >= sequence),
+  );
+  if (missing.length === 0) return [];
+  const names = missing.map(({ role, version }) => `${role} ${version}`).join(", ");
+  return [
+    {
+      text: held === null ? `no cluster answers: push ${names} when it does` : `the catalogue lacks ${names}: push`,
+      noWayBack: "to take one out again: aether bundle remove",
+      apply: (change) => push(missing, component, host, change),
+    },
+  ];
+};
+
+async function readCatalogue(host: LauncherHost): Promise<Carried | null> {
+  const cluster = (await readManagementHost(host))?.cluster;
+  if (cluster === undefined) return null;
+  const answer = parseJson(
+    (await host.run([commandPath, "bundle", "list", "-o", "json", "--context", cluster], asConsole)).stdout,
+  );
+  return isRecord(answer) && Array.isArray(answer["bundles"]) ? (answer["bundles"] as Carried) : null;
+}
+
+async function push(bundles: Carried, { files }: Component, host: LauncherHost, change: HostChange): Promise<void> {
+  const cluster = (await readManagementHost(host))?.cluster ?? "";
+  const aether = (...words: readonly string[]) => runChecked(host, [commandPath, ...words, "--context", cluster], asConsole);
+  // The catalogue takes only what the cluster's signers have signed. A new cluster trusts those whom its host trusts.
+  if ((await aether("cluster", "signer", "show", "--raw")) === "") {
+    const threshold = (await readSigners(signersPath(host.root)))?.threshold ?? 1;
+    await aether("cluster", "signer", "set", signersPath("/"), "--threshold", `${threshold}`);
+  }
+  const place = join(host.root, folder);
+  await rm(place, { recursive: true, force: true });
+  try {
+    for (const file of files) {
+      await mkdir(dirname(join(place, file.name)), { recursive: true });
+      await symlink(await change.stage(file), join(place, file.name));
+    }
+    for (const bundle of bundles) {
+      change.note(`pushing ${bundle.role} ${bundle.version}`);
+      await aether("bundle", "push", folderInDepot(folder, bundle));
+    }
+  } finally {
+    await rm(place, { recursive: true, force: true });
+  }
+}
