@@ -2,6 +2,7 @@
 import type { CommandSpec, Domain, Group } from "./base/terminal/command.ts";
 import { file, tableAndJson } from "./base/terminal/flags.ts";
 import { addCommandAliases, addGroupAliases } from "./base/terminal/old-spellings.ts";
+import { bundles } from "./bundles/commands.ts";
 import { cluster } from "./cluster/commands.ts";
 import { delivery } from "./delivery/commands.ts";
 import { fencing } from "./fencing/commands.ts";
@@ -66,6 +67,7 @@ export const domains: readonly Domain[] = [
   fencing,
   metal,
   maintenance,
+  bundles,
   delivery,
   monitoring,
   program,

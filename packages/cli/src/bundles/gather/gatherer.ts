@@ -21,10 +21,11 @@ export interface GatherContext {
   readonly launcher: { readonly path: string };
   /** The absolute path of a file or folder that the spec names. Fails if it is missing. */
   locate(path: string): string;
-  /** Resolves with the file's path in the cache. It resumes, follows redirects, shows progress, and pins the digest in the lock. */
+  /** Resolves with the file's path in the cache. It resumes, follows redirects, shows progress, and pins an unknown digest in the lock. */
   download(request: Download): Promise<string>;
   /** The lock's value for `name`, such as "git URL REF", or else that of `resolve`. The name holds all that the value depends on. */
   pin(name: string, resolve: () => Promise<string>): Promise<string>;
+  pinList(name: string, resolve: () => Promise<readonly string[]>): Promise<readonly string[]>;
   /** Adds a file to this component. Its digest goes into the lock. */
   addFile(name: string, content: Content): Promise<BundleFile>;
   /** Adds a file to the component `files`. */
@@ -47,9 +48,11 @@ export interface Download {
   readonly url: string;
   /** "sha256:HEX", where the publisher states it. */
   readonly digest?: string | undefined;
-  /** They are not sent on to another origin. */
-  readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** They are not sent on to another origin. A function is called before each attempt, and not at all for a file in the cache. */
+  readonly headers?: RequestHeaders | (() => Promise<RequestHeaders>) | undefined;
 }
+
+export type RequestHeaders = Readonly<Record<string, string>>;
 
 export interface PlacedFile {
   /** On the host. */

@@ -17,7 +17,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLines } from "../../base/terminal/text-file.ts";
 import { withSigners } from "./signers.ts";
-import { signWithKey } from "./ssh-keygen.ts";
+import { signWithKey } from "../../identity/signing/ssh-keygen.ts";
 import { clusterSubject, localSubject } from "./subjects.ts";
 
 type Listed = Answer<"signatures", "list">["subjects"][number];

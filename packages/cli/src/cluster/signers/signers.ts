@@ -14,16 +14,19 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { readLines } from "../../base/terminal/text-file.ts";
 import { changeOperators } from "../../identity/operator/record.ts";
-import { formatSigner, parseAllowedSigners } from "@aether/node/internal/host/allowed-signers";
+import { formatSigner } from "@aether/node/internal/host/allowed-signers";
+import { readSigners } from "../../identity/signing/read-signers.ts";
 
 type Shown = Answer<"signers", "get">;
 
 export const withSigners: typeof withFeature = (things, call, shell, use) => withFeature(things, call, shell, use, 6);
 
 export const set: Run = async (call, shell) => {
-  const [signers, asked] = [await readSigners(call.arg("file")), call.integer("threshold")];
+  const [signers, asked] = [
+    await readSigners(call.arg("file"), "to do without signers: aether cluster signer remove"),
+    call.integer("threshold"),
+  ];
   if (asked !== undefined && (asked < 1 || asked > signatureLimits.threshold))
     throw usage(`--threshold is not from 1 to ${signatureLimits.threshold}`, "it counts the keys that must sign");
   return withSigners("signers", call, shell, async (connection) => {
@@ -57,14 +60,6 @@ export const remove: Run = (call, shell) =>
     printResult(call, shell, { index, changed }, changed ? "removed the signers" : "there were no signers");
     return exit.done;
   });
-
-async function readSigners(path: string): Promise<readonly Signer[]> {
-  const hint = 'a line is NAME [OPTIONS] KEY; to make one: echo "ada $(cat ~/.ssh/id_ed25519.pub)"';
-  const signers = parseAllowedSigners(await readLines(path, { what: "the list of signers", hint }));
-  if ("line" in signers) throw usage(`${path}:${signers.line}: ${signers.message}`, hint);
-  if (signers.length === 0) throw usage(`${path} names no signer`, "to do without signers: aether cluster signer remove");
-  return signers;
-}
 
 function render({ policy, admins }: Shown, shell: Shell): string {
   if (policy === null)

@@ -105,12 +105,12 @@ async function readSources(file: string): Promise<string> {
 }
 
 /** Clears the hooks of `apt-get update`, which would act on this computer's own package system. */
-const withoutHooks = ["Pre-Invoke", "Post-Invoke", "Post-Invoke-Success"]
+export const withoutHooks = ["Pre-Invoke", "Post-Invoke", "Post-Invoke-Success"]
   .map((hook) => `#clear APT::Update::${hook};\n`)
   .join("");
 
 /** Options that keep apt's sources, lists and cache in `folder`. With an empty status file it takes no package for installed. */
-const isolatingOptions = (folder: string): readonly string[] =>
+export const isolatingOptions = (folder: string, architecture = "amd64"): readonly string[] =>
   Object.entries({
     "Dir::Etc::SourceList": "/dev/null",
     "Dir::Etc::SourceParts": join(folder, "parts"),
@@ -122,7 +122,8 @@ const isolatingOptions = (folder: string): readonly string[] =>
     "Dir::Cache": folder,
     "Dir::Cache::pkgcache": "pkgcache.bin",
     "Dir::Cache::srcpkgcache": "",
-    "APT::Architectures": "amd64",
+    "APT::Architecture": architecture,
+    "APT::Architectures": architecture,
     "APT::Default-Release": "",
     "Acquire::Languages": "none",
     "Acquire::Retries": "3",

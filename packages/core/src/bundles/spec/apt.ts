@@ -54,7 +54,7 @@ export type AptSource = TypeOf<typeof aptSource>;
 export const aptSources = list(aptSource, { most: 32, unique: ({ name }) => name });
 
 const deb = record({
-  name: text(/^[a-z0-9][a-z0-9+.-]+$/, "the name of a Debian package", 128),
+  name: text(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package", 128),
   version: optional(
     text(/^(?:>=|<=|>>|<<|=)? ?\d[A-Za-z0-9.+~:-]*$/, 'a version, alone or after >=, <=, >>, << or =, such as ">=2.14"', 128),
   ),

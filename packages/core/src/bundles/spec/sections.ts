@@ -10,6 +10,7 @@ import { udevSettings } from "../components/udev.ts";
 import { roleName, roleVersion } from "../format/parse-index.ts";
 import { line, optional, whole, type RecordOf } from "../format/shape.ts";
 import { aptSources, debs, distribution } from "./apt.ts";
+import { files } from "./files.ts";
 
 export const specSections = {
   schema_version: whole(1, 2),
@@ -25,6 +26,7 @@ export const specSections = {
   sudoers: optional(sudoersSettings),
   udev: optional(udevSettings),
   os_tuning: optional(osTuningSettings),
+  files: optional(files),
   units: optional(units),
   aether: optional(aetherSection),
   depot: optional(depotSection),

@@ -1,0 +1,44 @@
+/** `aether bundle build`. */
+import { resolve } from "node:path";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { homePath } from "../../base/terminal/text-file.ts";
+import { bundleCache, formatSaved, signerWith } from "../archive/save.ts";
+import { buildRoles } from "./build-role.ts";
+import { packLauncher } from "./launcher.ts";
+import { readSpecFiles } from "./spec-file.ts";
+
+export const run: Run = async (call, shell) => {
+  const [isLocked, isUpdate] = [call.switched("locked"), call.switched("update")];
+  if (isLocked && isUpdate) throw usage("--locked keeps the lock, and --update replaces it", "give one of the two");
+  const roles = await readSpecFiles(call.text("spec") ?? "");
+  if (call.switched("dry-run")) {
+    const lines = roles.map(
+      ({ name, spec, sequence, target: { os, architecture } }) =>
+        `${name} ${spec.bundle_version} (sequence ${sequence}) for ${os.id} ${os.codename} on ${architecture}: the spec is valid`,
+    );
+    const listed = roles.map(({ name, sequence, target, spec }) => ({ role: name, sequence, ...target, spec }));
+    printResult(call, shell, { roles: listed }, lines.join("\n"));
+    return exit.done;
+  }
+  const [cache, progress, sign] = [bundleCache(shell.env), follow(shell), signerWith(call.texts("key"), shell)];
+  const bundles = await untilInterrupted(shell, async () => {
+    progress.say("packing the launcher");
+    return buildRoles(roles, {
+      to: resolve(homePath(call.text("to") ?? ".")),
+      cache,
+      lockMode: isLocked ? "locked" : isUpdate ? "update" : "reuse",
+      launcher: await packLauncher(cache),
+      sign,
+      env: shell.env,
+      say: (text) => progress.say(text),
+      warn: progress.tell,
+    });
+  });
+  progress.end();
+  printResult(call, shell, { bundles }, bundles.map(formatSaved).join("\n"));
+  return exit.done;
+};

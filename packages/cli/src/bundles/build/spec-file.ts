@@ -1,0 +1,39 @@
+/** Finds and reads specs. Every error of every file is told before anything is built. */
+import { readdir, stat } from "node:fs/promises";
+import { join, parse, resolve } from "node:path";
+import { readSpec, type Role } from "@aether/core/internal/bundles/spec/read-spec";
+import { counted } from "../../base/terminal/counted.ts";
+import { usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { homePath, readLines } from "../../base/terminal/text-file.ts";
+
+export interface SpecFile extends Role {
+  /** Absolute. */
+  readonly path: string;
+}
+
+const hint = "the keys are in docs/reference/role-bundle-spec.md, and examples in examples/roles";
+
+/** `given`: a spec, or a folder whose *.yaml and *.yml are specs. */
+export async function readSpecFiles(given: string): Promise<readonly SpecFile[]> {
+  const [specs, lines] = [[] as SpecFile[], [] as string[]];
+  for (const path of await listSpecs(homePath(given))) {
+    const read = readSpec(await readLines(path, { what: "the spec", hint }), parse(path).name);
+    if ("errors" in read)
+      lines.push(
+        ...read.errors.map((one) => `${path}:${one.line}:${one.column}: ${one.message}${one.hint ? `; ${one.hint}` : ""}`),
+      );
+    else specs.push({ ...read, path: resolve(path) });
+  }
+  if (lines.length > 0)
+    throw usage([`${given} has ${counted(lines.length, "error")}:`, ...lines].map(printable).join("\n  "), hint);
+  return specs;
+}
+
+async function listSpecs(path: string): Promise<readonly string[]> {
+  // What is wrong with a path is told when it is read as a file.
+  if ((await stat(path).catch(() => null))?.isDirectory() !== true) return [path];
+  const names = (await readdir(path)).filter((name) => /^[^.].*\.ya?ml$/i.test(name)).toSorted();
+  if (names.length === 0) throw usage(`${printable(path)} holds no file that ends in .yaml or .yml`, hint);
+  return names.map((name) => join(path, name));
+}

@@ -1,0 +1,87 @@
+/** The component `debs`: a flat apt repository with the wanted packages and all that they depend on. */
+import { hash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { ifMissing } from "@aether/cloud/internal/local/durable-file";
+import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
+import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
+import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { requirePrograms, runProgram } from "../../metal/image/programs.ts";
+import { fieldOf, resolveDebs, type Archive } from "./apt.ts";
+import type { GatherContext } from "./gatherer.ts";
+
+/** What other components need. */
+export interface ExtraDebs {
+  readonly names: readonly string[];
+  readonly sources: readonly AptSource[];
+}
+
+const downloadsAtOnce = 4;
+
+export async function gatherDebs(spec: RoleSpec, extra: ExtraDebs, context: GatherContext): Promise<object | undefined> {
+  const wanted = [...extra.names.map((name) => ({ name })), ...spec.debs].toSorted((a, b) => a.name.localeCompare(b.name, "en"));
+  if (wanted.length === 0) return undefined;
+  requirePrograms({ "apt-get": "apt", "dpkg-deb": "dpkg" });
+  const sources = [...spec.apt_sources, ...extra.sources];
+  const question = hash("sha256", canonicalJson([wanted, spec.debian ?? spec.ubuntu, sources])).slice(0, 12);
+  // Outside of the pin below, which a later build skips: their own pins must stay in the lock.
+  const further = await Promise.all(sources.map((source) => listSourceArchives(source, context)));
+  const lines = await context.pinList(`the list of debs ${question}`, async () => {
+    context.say("resolving packages with apt");
+    const archives = [...(await listReleaseArchives(spec, context)), ...further.flat()];
+    return resolveDebs(wanted, archives, { cache: context.cache, architecture: context.target.architecture });
+  });
+  const stanzas: string[] = [];
+  for (let at = 0; at < lines.length; at += downloadsAtOnce) {
+    if (at % (5 * downloadsAtOnce) === 0) context.say(`packages: ${at} of ${lines.length}`);
+    const batch = lines.slice(at, at + downloadsAtOnce).map((line) => addDeb(line, context));
+    await Promise.allSettled(batch);
+    stanzas.push(...(await Promise.all(batch)));
+  }
+  await context.addFile("Packages", stanzas.toSorted().join("\n"));
+  return { packages: [...new Set(wanted.map(({ name }) => name))] };
+}
+
+/** Resolves with its stanza of `Packages`. That comes from the package itself, so a build with a lock needs no list of the archive. */
+async function addDeb(line: string, context: GatherContext): Promise<string> {
+  const [url = "", digest = ""] = line.split(" ");
+  const path = await context.download({ url, digest });
+  const control = (await runProgram(["dpkg-deb", "--field", path])).trimEnd();
+  const [name, version] = [fieldOf(control, "Package"), fieldOf(control, "Version")];
+  const file = await context.addFile(`${name}.deb`, { path });
+  const { id, codename } = context.target.os;
+  const purl = `pkg:deb/${id}/${encodeURIComponent(name)}@${encodeURIComponent(version)}?arch=${fieldOf(control, "Architecture")}&distro=${codename}`;
+  context.addToSbom({ type: "library", name, version, purl, digest });
+  return `${control}\nFilename: ${file.name}\nSize: ${file.bytes}\nSHA256: ${digest.slice("sha256:".length)}\n`;
+}
+
+async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: GatherContext): Promise<readonly Archive[]> {
+  const { os, architecture } = context.target;
+  const section = debian ?? ubuntu;
+  const path =
+    section?.keyring === undefined ? `/usr/share/keyrings/${os.id}-archive-keyring.gpg` : context.locate(section.keyring);
+  const keyring = await readFile(path).catch(ifMissing(null));
+  if (keyring === null) {
+    const hint = `sudo apt-get install ${debian ? "debian-archive-keyring" : "ubuntu-keyring"}, or name the keys in ${os.id}.keyring`;
+    throw new Failure(exit.failed, `this computer lacks ${path}, with which the archive's signature is checked`, hint);
+  }
+  const ofUbuntu = architecture === "amd64" ? "http://archive.ubuntu.com/ubuntu" : "http://ports.ubuntu.com/ubuntu-ports";
+  const mirror = section?.mirror ?? (debian ? "http://deb.debian.org/debian" : ofUbuntu);
+  const security = section?.security_mirror ?? (debian ? `${mirror}-security` : mirror);
+  const components = section?.components ?? (debian ? ["main"] : ["main", "universe"]);
+  return (section?.suites ?? []).map((suite) => ({
+    url: suite.endsWith("-security") ? security : mirror,
+    suite,
+    components,
+    keyring,
+  }));
+}
+
+async function listSourceArchives(source: AptSource, context: GatherContext): Promise<readonly Archive[]> {
+  const { url, components, suites = [context.target.os.codename], architectures, key_url: keyUrl } = source;
+  if (architectures?.includes(context.target.architecture) === false) return [];
+  const keyring = await readFile(
+    keyUrl === undefined ? context.locate(source.keyring ?? "") : await context.download({ url: keyUrl }),
+  );
+  return suites.map((suite) => ({ url, suite, components, keyring }));
+}
