@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { snapshotPoolOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
-import type { Room, VolumeContent } from "../drivers/content.ts";
+import { copyReserveBytesMax, refuseOverfill, type Room, type VolumeContent } from "../drivers/content.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
+import type { Job, JobVolume } from "./job.ts";
 
-const reserveBytesMax = 2 ** 30;
 const pollMs = 250;
 
 /**
@@ -20,7 +20,7 @@ export async function whileRoomLasts(
   async function checkFreeSpace(): Promise<void> {
     // Storage that cannot tell will fail the work too.
     const { freeBytes = 0, totalBytes = 0 } = (await measure().catch(() => null)) ?? {};
-    const reserveBytes = Math.min(reserveBytesMax, Math.floor(totalBytes / 10));
+    const reserveBytes = Math.min(copyReserveBytesMax, Math.floor(totalBytes / 10));
     const advice = "remove snapshots or other data there, or restore with --node";
     if (freeBytes < reserveBytes)
       full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on the volume's disk; ${advice}`));
@@ -53,6 +53,17 @@ export async function refuseIfLow(driver: VolumeContent, storage: Storage): Prom
   if (pool === undefined || pool.freeBytes >= pool.reserveBytes) return;
   const [free, reserve] = [pool.freeBytes, pool.reserveBytes].map(bytesText);
   throw new Error(`${pool.name} has ${free} free, less than its reserve of ${reserve}; remove snapshots there, or add a disk`);
+}
+
+/** Call it before the swap, while the instance runs. The disks of one driver share a pool. */
+export async function refuseRollBackWithoutRoom(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
+  const needed = new Map<string, number>();
+  for (const disk of job.order.swap === null ? disks : []) {
+    const driver = await job.on(disk).driver();
+    const bytes = (needed.get(disk.driver) ?? 0) + ((await driver.measureRollBack?.(disk.volume, name)) ?? 0);
+    needed.set(disk.driver, bytes);
+    await refuseOverfill(driver, bytes, "the rollback");
+  }
 }
 
 /** By a child process, because a file server can hang. */

@@ -2,7 +2,7 @@
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import { whilePaused } from "../replication/pause.ts";
 import { noSnapshot } from "../drivers/content.ts";
-import { refuseIfLow } from "./disk-space-guard.ts";
+import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
 import type { Job } from "./job.ts";
 
@@ -43,6 +43,7 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
 export async function rollBack(job: Job, name: string): Promise<void> {
   const [driver, { volume }] = [await job.driver(), job.order];
   if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(volume, name);
+  await refuseRollBackWithoutRoom(job, [job.order], name);
   await job.awaitSwap();
   await driver.rollBack(volume, name, job.withRoom);
 }

@@ -11,7 +11,7 @@ import { hasSnapshot, noSnapshot, slow, type Disk } from "../drivers/content.ts"
 import { copyTree } from "../drivers/folder-content.ts";
 import { whilePaused } from "../replication/pause.ts";
 import { backupSnapshot } from "./backup.ts";
-import { refuseIfLow } from "./disk-space-guard.ts";
+import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
 import { writtenBy, type Job, type JobVolume } from "./job.ts";
 
@@ -121,9 +121,10 @@ async function revertMachine(job: Job, disks: readonly JobVolume[], name: string
     (disk: JobVolume): Step =>
     async (meet) =>
       (await job.on(disk).driver()).rollBack(disk.volume, name, (copy) => job.on(disk).withRoom(copy).then(meet));
+  await refuseRollBackWithoutRoom(job, pooled, name);
   await together(copied.map(stage), async () => {
     await job.awaitSwap();
-    for (const disk of pooled) await (await job.on(disk).driver()).rollBack(disk.volume, name);
+    for (const disk of pooled) await (await job.on(disk).driver()).rollBack(disk.volume, name, job.on(disk).withRoom);
   });
 }
 

@@ -1,4 +1,5 @@
 /** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/storage/disk-drivers.md). */
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 
 export interface Disk {
   readonly type: "folder" | "device";
@@ -53,13 +54,28 @@ export interface VolumeContent {
   openSnapshot(id: string, name: string, hold?: Hold): Promise<OpenSnapshot>;
   /** Also succeeds for a snapshot that does not exist, or that a crash has left open. */
   deleteSnapshot(id: string, name: string): Promise<void>;
-  /** Like `replace`, with a snapshot's content. A driver that copies files does so inside `hold`. */
+  /** Like `replace`, with a snapshot's content. A driver whose copy may fill the pool makes it inside `hold`. */
   rollBack(id: string, name: string, hold?: Hold): Promise<void>;
+  /** The most that `rollBack` takes of the pool. Only a driver that cannot make its copy while the instance runs tells it. */
+  measureRollBack?(id: string, name: string): Promise<number>;
   /**
    * No task may run with the volume, which is made if it is not there. `fill` writes the new content into an empty stage of this type;
    * a driver without devices gives a folder. After a failure or crash the volume is wholly old or wholly new. All snapshots stay.
    */
   replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void>;
+}
+
+/** A copy must leave a tenth of the room, or this. */
+export const copyReserveBytesMax = 2 ** 30;
+
+/** Throws if `bytes` more would leave too little. Storage that cannot tell is not refused. */
+export async function refuseOverfill(content: VolumeContent, bytes: number, what: string): Promise<void> {
+  const pool = bytes <= 0 ? undefined : await content.measurePool?.().catch(() => undefined);
+  if (pool === undefined) return;
+  const spareBytes = Math.max(0, pool.freeBytes - Math.min(copyReserveBytesMax, pool.reserveBytes));
+  if (bytes <= spareBytes) return;
+  const sizes = `it needs ${bytesText(bytes)}, and ${bytesText(spareBytes)} are free`;
+  throw new Error(`${pool.name} has no room for ${what}: ${sizes}; remove snapshots there, or add a disk`);
 }
 
 /** Valid as a file's name, on ZFS and on LVM. Replication names its own snapshots with an underscore. */

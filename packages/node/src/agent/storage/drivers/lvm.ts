@@ -185,6 +185,8 @@ export class LvmDriver implements DiskDriver {
       );
   }
 
+  measureRollBack = async (id: string, name: string): Promise<number> => (this.#pool ? 0 : (await this.#find(id, name))[1].bytes);
+
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const found = (await this.#volumes()).get(nameOf(id));
     if (found !== undefined && found.type !== type) throw new Error(`the volume ${id} is no ${type}`);

@@ -14,6 +14,11 @@ export function checkType(id: string, type: Disk["type"], prefer: Disk["type"]):
 }
 
 /** `sparse` skips zeros, for a device that reads as zeros. */
-export async function copyDevice(from: string, to: string, ...options: readonly "sparse"[]): Promise<void> {
-  await runTool("dd", [`if=${from}`, `of=${to}`, "bs=1M", `conv=${["notrunc", "fsync", ...options].join()}`], slow);
+export async function copyDevice(
+  from: string,
+  to: string,
+  { sparse, signal }: { sparse?: true; signal?: AbortSignal | undefined } = {},
+): Promise<void> {
+  const words = [`if=${from}`, `of=${to}`, "bs=1M", `conv=notrunc,fsync${sparse ? ",sparse" : ""}`];
+  await runTool("dd", words, { ...slow, ...(signal && { signal }) });
 }

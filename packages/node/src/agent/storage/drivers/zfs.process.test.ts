@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { Job } from "../backup/job.ts";
+import { rollBack } from "../backup/snapshots.ts";
 import type { Records } from "../replication/records.ts";
 import { ZfsMirror } from "../replication/zfs-mirror.ts";
 import { ZfsDriver } from "./zfs.ts";
@@ -127,4 +129,41 @@ it("on a pool without bookmarks too, a copy is sent without -I and -R, which dam
   const source = { maxPauseMs: 0, writer: () => undefined };
   await new ZfsMirror(join(folder, "vm"), "vm", driver).send(recordsOf(["have", "7"], ["done", ""]), source, signal);
   expect(calls("send")).toEqual([expect.stringMatching(/^send -i tank\/vm@aether_copy_1 tank\/vm@\S+$/)]);
+});
+
+/** A pool of 1,000 bytes. The zvol has the snapshots `old` and `new` of 200 bytes each, and has written 50 since. */
+function withSnapshots(free: number) {
+  const fake = fakeZfs(`"get -H -p -r "*" tank/vm") printf 'tank/vm@old\\tguid\\t7\\ntank/vm@new\\tguid\\t8\\n' ;;
+  "list -Hp "*) printf 'tank\\t${free}\\t${1_000 - free}\\t0\\n' ;;
+  *" referenced "*) echo 200 ;;
+  *" written tank/vm") echo 50 ;;
+  "clone "* | "create "*) for made; do :; done; : >zd$$; echo $made >zd$$.name; ln -s ../zd$$ $made ;;
+  "destroy -r "*) rm $3 ;;
+  "snapshot "* | "destroy "* | "rollback "*) ;;`);
+  fake.addDevice("zd0", "tank/vm", "tank/vm");
+  return fake;
+}
+
+it.each([
+  ["old", 449, "the ZFS dataset tank has no room for the rollback: it needs 350 B, and 349 B are free"],
+  ["old", 450, "the instance is stopped"],
+  ["new", 0, "the instance is stopped"],
+])("a rollback to %s with %i bytes free stops no instance for nothing", async (name, free, end) => {
+  const { driver } = withSnapshots(free);
+  const access = { driver: async () => driver };
+  const awaitSwap = () => Promise.reject(new Error("the instance is stopped"));
+  const job = { ...access, on: () => access, awaitSwap, order: { volume: "vm", driver: "zfs", swap: null } };
+  await expect(rollBack(job as unknown as Job, name)).rejects.toThrow(end);
+});
+
+it("a rollback's copy ends when the room does, and leaves only the volume", async () => {
+  const { driver } = withSnapshots(900);
+  await expect(driver.rollBack("vm", "old", () => Promise.reject(new Error("no room")))).rejects.toThrow("no room");
+  expect(await driver.datasets()).toEqual(["tank", "tank/vm"]);
+});
+
+it("a volume with snapshots is not overwritten by a copy that would not fit", async () => {
+  const { driver } = withSnapshots(249);
+  await expect(driver.replace("vm", 1, "device", async () => undefined)).rejects.toThrow("it needs 150 B, and 149 B are free");
+  expect(await driver.datasets()).toEqual(["tank", "tank/vm"]);
 });

@@ -9,8 +9,10 @@ import {
   isSnapshotName,
   noData,
   noSnapshot,
+  refuseOverfill,
   reserveOf,
   slow,
+  type Hold,
   type OpenSnapshot,
   type Pool,
   type Snapshot,
@@ -123,17 +125,23 @@ export class ZfsDriver implements DiskDriver {
    * Only the newest snapshot is rolled back to in place. `zfs rollback` would destroy later snapshots, so an earlier one is copied.
    * `-r` destroys replication's later bookmark.
    */
-  async rollBack(id: string, name: string): Promise<void> {
+  async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
     const dataset = this.datasetOf(id);
     await this.#finishRestore(id);
-    if ((await this.snapshotsOf(dataset)).at(-1)?.name === checkedName(name))
-      return whenIdle("rollback", "-r", `${dataset}@${name}`);
+    if (await this.#isNewest(dataset, name)) return whenIdle("rollback", "-r", `${dataset}@${name}`);
     const old = await this.openSnapshot(id, name);
     try {
-      await this.replace(id, await readSize(dataset), old.type, (stage) => copy(old, stage));
+      await this.replace(id, await readSize(dataset), old.type, (stage) => hold((over) => copy(old, stage, over)));
     } finally {
       await old.close();
     }
+  }
+
+  /** The draft, and the volume's own copy of that. */
+  async measureRollBack(id: string, name: string): Promise<number> {
+    const [dataset, snapshot] = [this.datasetOf(id), `${this.datasetOf(id)}@${name}`];
+    if (await this.#isNewest(dataset, name)) return 0;
+    return Number(await property("referenced", snapshot)) + (await measureOverwrite(dataset, snapshot));
   }
 
   /**
@@ -150,6 +158,9 @@ export class ZfsDriver implements DiskDriver {
       await this.#create(temporary, sizeBytes, type);
       await fill(await this.#open(temporary));
       await flushToPool(await this.#open(temporary), temporary);
+      // After the commit a full pool would leave the volume half overwritten.
+      if ((await this.snapshotsOf(dataset)).length > 0)
+        await refuseOverfill(this, await measureOverwrite(dataset, temporary), "the new data beside the volume's snapshots");
       await rename(temporary, this.datasetOf(id, "restored"));
     } finally {
       await this.destroy(temporary);
@@ -226,6 +237,9 @@ export class ZfsDriver implements DiskDriver {
     return { type: "folder", path: await mountPoint(dataset) };
   }
 
+  #isNewest = async (dataset: string, snapshot: string): Promise<boolean> =>
+    (await this.snapshotsOf(dataset)).at(-1)?.name === checkedName(snapshot);
+
   #exists = async (dataset: string): Promise<boolean> => (await this.datasets()).includes(dataset);
 }
 
@@ -235,15 +249,21 @@ const sizeProperty = async (dataset: string): Promise<string> =>
   (await readDiskType(dataset)) === "device" ? "volsize" : "refquota";
 const readSize = async (dataset: string): Promise<number> => Number(await property(await sizeProperty(dataset), dataset));
 
+/** What a dataset grows by when it gets the content of `source`. Only what no snapshot holds is freed: `written`, which zfs-fuse lacks. */
+async function measureOverwrite(dataset: string, source: string): Promise<number> {
+  const freedBytes = Number(await property("written", dataset).catch(() => 0)) || 0;
+  return Math.max(0, Number(await property("referenced", source)) - freedBytes);
+}
+
 async function grow(dataset: string, bytes: number): Promise<void> {
   if ((await readSize(dataset)) < bytes) await zfs("set", `${await sizeProperty(dataset)}=${bytes}`, dataset);
 }
 
 /** Without compression ZFS stores zeros like any data. So a zvol is emptied, and only the rest is written: it stays sparse. */
-async function copy(from: Disk, to: Disk): Promise<void> {
-  if (from.type === "folder") return copyTree(from.path, to.path);
+async function copy(from: Disk, to: Disk, signal?: AbortSignal): Promise<void> {
+  if (from.type === "folder") return copyTree(from.path, to.path, signal);
   await runTool("blkdiscard", ["--force", to.path], slow);
-  await copyDevice(from.path, to.path, "sparse");
+  await copyDevice(from.path, to.path, { sparse: true, signal });
 }
 
 /** Waits until all earlier writes are in the pool, and their space is counted. Taking a snapshot does that, so one is taken and destroyed. */
