@@ -12,7 +12,7 @@ import { probeNeed } from "../bid/needs.ts";
 import { runPath } from "../runtime/launcher.ts";
 import { Runtimes } from "../runtime/list.ts";
 import { assignmentOf } from "../runtime/testing/task.ts";
-import { engineUidOf } from "../runtime/vm/engine-user.ts";
+import { claimEngineUid } from "../runtime/vm/engine-user.ts";
 import { listUefi, probeTpm } from "../runtime/vm/firmware.ts";
 import { askMonitor } from "../runtime/vm/qmp.ts";
 import { buildImage, canRunGuests, file, linux } from "../runtime/vm/testing/guests.ts";
@@ -243,6 +243,7 @@ it.skipIf(!hasFirmware)("a machine takes its UEFI variables and its TPM along", 
   expect(await nodes.home.stateOf(nodes.placement)).toBe("running");
   if (process.getuid?.() !== 0) return;
   const statuses = readdirSync("/proc").map((pid) => textIn(`/proc/${pid}/status`));
-  const ofUser = statuses.filter((status) => status.includes(`Uid:${`\t${engineUidOf({ id: nodes.placement })}`.repeat(4)}`));
+  const uid = await claimEngineUid({ id: nodes.placement }, runPath(nodes.home.placeOf(nodes.placement)));
+  const ofUser = statuses.filter((status) => status.includes(`Uid:${`\t${uid}`.repeat(4)}`));
   expect(ofUser.map((status) => /^Name:\s([a-z]+)/.exec(status)?.[1] ?? "").toSorted()).toEqual(["qemu", "swtpm"]);
 });

@@ -1,11 +1,32 @@
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { runTool } from "../tool.ts";
-import { admitEngine, asUser, findEngineUser, lendToEngine, makeEngineSocket } from "./engine-user.ts";
+import {
+  admitEngine,
+  asUser,
+  claimEngineUid,
+  engineUidOf,
+  findEngineUser,
+  lendToEngine,
+  makeEngineSocket,
+} from "./engine-user.ts";
 
 const user = await findEngineUser({ id: "db.0.1" });
+
+it("machines whose ids give one number get different users, and keep them", async () => {
+  const node = mkdtempSync(join(tmpdir(), "aether-node-"));
+  onTestFinished(() => rmSync(node, { recursive: true }));
+  const [task, folders] = [{ id: "db.0.1" }, ["a", "b", "c"].map((name) => join(node, `aether-${name}`))];
+  for (const folder of folders) mkdirSync(folder);
+  const uids = await Promise.all(folders.map((folder) => claimEngineUid(task, folder)));
+  expect(new Set(uids).size).toBe(3);
+  expect(await Promise.all(folders.map((folder) => claimEngineUid(task, folder)))).toEqual(uids);
+  for (const folder of folders) rmSync(folder, { recursive: true });
+  mkdirSync(join(node, "aether-d"));
+  expect(await claimEngineUid(task, join(node, "aether-d"))).toBe(engineUidOf(task));
+});
 
 describe.skipIf(user === null)("an engine without root", () => {
   const asEngine = (script: string, path: string) => runTool("setpriv", [...asUser(user!).slice(1), "sh", "-c", script, path]);

@@ -3,10 +3,10 @@
  * QEMU opens what its command line names as root, and becomes that user before the guest runs. What it opens later must be handed to it here.
  */
 import { spawn } from "node:child_process";
-import { hash } from "node:crypto";
+import { hash, randomInt } from "node:crypto";
 import { once } from "node:events";
-import { chmod, chown, lstat, mkdir, rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { chmod, chown, lstat, mkdir, readdir, readlink, rename, rm, stat, symlink } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { tenantUids } from "../confinement.ts";
@@ -23,8 +23,32 @@ const engineFolder = "engine";
 /** The rest of the range that systemd's "Users, Groups, UIDs and GIDs" calls unused. */
 const engineUids = { from: tenantUids.to + 1, count: 0xe_00_00 };
 
+/** A link in the run folder, whose text is the uid. So a claim lasts as long as its machine. */
+const claimName = "engine-uid";
+const claimsTriedMax = 100;
+
+/** The first choice. Two of 100 machines have the same with a chance of 0.5 %. */
 export const engineUidOf = ({ id }: Pick<Task, "id">): number =>
   engineUids.from + (hash("sha256", id, "buffer").readUInt32BE() % engineUids.count);
+
+/**
+ * A uid that no other machine of this computer has, also of another agent. Each writes its claim before it reads the others, so of two that
+ * want one uid at least one gives way.
+ */
+export async function claimEngineUid(task: Pick<Task, "id">, runFolder: string): Promise<number> {
+  const [parent, claim] = [dirname(runFolder), join(runFolder, claimName)];
+  const readClaim = (folder: string): Promise<number | null> => readlink(join(folder, claimName)).then(Number, () => null);
+  let uid = (await readClaim(runFolder)) ?? engineUidOf(task);
+  for (let tries = 0; tries < claimsTriedMax; tries++) {
+    if ((await readClaim(runFolder)) === null) await symlink(String(uid), claim);
+    const folders = (await readdir(parent)).flatMap((name) => (name.startsWith("aether-") ? join(parent, name) : []));
+    const claims = await Promise.all(folders.filter((folder) => folder !== runFolder).map(readClaim));
+    if (!claims.includes(uid)) return uid;
+    await rm(claim);
+    uid = engineUids.from + randomInt(engineUids.count);
+  }
+  throw new Error(`no free uid was found for the machine; see the links ${parent}/aether-*/${claimName}`);
+}
 
 /** The words before a command that runs as the user. In a script, `uid` may be a variable. */
 export const asUser = ({ uid, gid }: { readonly uid: number | string; readonly gid: number }): string[] => [
@@ -35,9 +59,9 @@ export const asUser = ({ uid, gid }: { readonly uid: number | string; readonly g
 ];
 
 /** Null for an agent without root, and for one in a user namespace that lacks such ids. A tenant's group is what the node's filter knows. */
-export async function findEngineUser(task: Pick<Task, "id" | "engineGid">): Promise<EngineUser | null> {
+export async function findEngineUser(task: Pick<Task, "id" | "engineGid">, uid = engineUidOf(task)): Promise<EngineUser | null> {
   if (process.getuid?.() !== 0) return null;
-  const user = { uid: engineUidOf(task), gid: task.engineGid ?? engineUidOf(task) };
+  const user = { uid, gid: task.engineGid ?? uid };
   return (await succeeds(runTool("setpriv", [...asUser(user).slice(1), "true"]))) ? user : null;
 }
 

@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";
-import { engineUidOf } from "./engine-user.ts";
+import { claimEngineUid } from "./engine-user.ts";
 
 /** A file that the engine opens by this name, in its working folder. A relative path is in the run folder. */
 export interface EngineFile {
@@ -27,7 +27,7 @@ export async function engineCommand(
   // The jailer fails where its device files exist already.
   for (const name of ["jail", ...sockets, ...files.map((file) => file.name)])
     await rm(join(runFolder, name), { recursive: true, force: true });
-  const uid = engineUidOf(task);
+  const uid = await claimEngineUid(task, runFolder);
   const lack = await prepareJail(runFolder, uid, files);
   if (lack !== null) {
     for (const { name, path } of files) await symlink(path, join(runFolder, name));

@@ -16,7 +16,7 @@ import { attachTap, removeTap } from "../vlan.ts";
 import { attachPort, portOf, removePort } from "./bridge/port.ts";
 import type { Channel } from "./channel.ts";
 import { prepareDisks, refuseChangedDisks, scratchDisk } from "./disks.ts";
-import { findEngineUser, type EngineUser } from "./engine-user.ts";
+import { claimEngineUid, findEngineUser, type EngineUser } from "./engine-user.ts";
 import { guestExit, lastRun, startLine } from "./exit.ts";
 import { explainTpmFault, removeScratchFirmware, writeTpmKey } from "./firmware.ts";
 import { guestExec } from "./guest-exec.ts";
@@ -88,7 +88,8 @@ export class MachineRuntime implements Runtime {
   async start(task: Task, inputs: Inputs): Promise<void> {
     if ((await this.observe(task)).state === "running") return;
     await refuseChangedDisks(task);
-    const [cwd, user] = [this.#launcher.runFolder(task), await findEngineUser(task)];
+    const cwd = this.#launcher.runFolder(task);
+    const user = await findEngineUser(task, await claimEngineUid(task, cwd));
     const tap = await (task.nic ? attachPort(portOf(task, task.nic), user?.uid) : attachTap(task, user?.uid));
     const plan = await this.#engine.plan(task, cwd, tap, user);
     await (task.incoming === undefined ? writeSeed(cwd, task, inputs, plan.guest) : writeEmptySeed(cwd, task.incoming.machine));
