@@ -11,6 +11,7 @@ import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
 import { Comparison } from "./comparison.ts";
 import { Control, seedPieceBytes } from "./control.ts";
+import { blockingOptions, whileWritesFlow } from "./held-writes.ts";
 import { exportDrives } from "./nbd.ts";
 import { joinSockets, type Purpose } from "./transport.ts";
 
@@ -83,7 +84,7 @@ export async function sendMachine(s: Sending): Promise<void> {
     const info = await monitor.watch("query-migrate", hasEnded);
     if (info.status !== "completed") throw failureOf(info);
   };
-  await Promise.race([send(), control.untilBroken()]);
+  await Promise.race([s.limits.verify ? whileWritesFlow(monitor, s.peer, send) : send(), control.untilBroken()]);
   control.send({ t: "sent", pausedMs: Math.round(performance.now() - stoppedAt) });
 }
 
@@ -111,6 +112,7 @@ export async function cancelSending(monitor: Monitor): Promise<boolean> {
 /** Resolves when each mirror has caught up. It then follows the guest's writes. */
 async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void> {
   const { monitor, limits } = s;
+  const speed = Math.ceil((limits.bytesPerSecond ?? 0) / drives.length);
   for (const { id, bytes, isOverlay } of drives) {
     const [name, server] = [prefix + id, { type: "unix", path: await offerSocket(s, "disk") }];
     // The target's device may be larger, as LVM rounds up to its extents, and a mirror demands equal sizes.
@@ -121,9 +123,9 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
       device: id,
       target: name,
       sync: isOverlay ? "top" : "full",
-      speed: Math.ceil((limits.bytesPerSecond ?? 0) / drives.length),
+      speed,
       "auto-dismiss": false,
-      ...(limits.verify && { "copy-mode": "write-blocking" }),
+      ...(limits.verify && blockingOptions(speed)),
     });
   }
   const [report, began] = [watchProgress(s), performance.now()];
