@@ -17,6 +17,7 @@ import { Launcher } from "../../agent/workloads/runtime/launcher.ts";
 import { assignmentOf, dataDirOf, disposeTask, taskOf } from "../../agent/workloads/runtime/testing/task.ts";
 import { emptyView } from "../../agent/link/view.ts";
 import { id, startPair } from "./testing/pair.ts";
+import { useSmallSegments } from "./testing/small-segments.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 const patiently = { timeout: 60_000 };
@@ -73,28 +74,32 @@ it("a node that sees the primary's own disk at the location sets nothing aside, 
   await expect(copy()).rejects.toThrow("give each node a disk of its own");
 });
 
-it("a promoted replica has the same tree, and a second copy sends only what differs", async () => {
-  const { order, copy, sh, wire } = await setUp();
-  sh(
-    "a",
-    String.raw`mkdir -p d/e gone; head -c 5000000 /dev/urandom >big; : >empty; echo 1 >"$(printf 'caf\351\n\205 x')"; echo 2 >d/ü
+it.for([false, true])(
+  "a promoted replica has the same tree, and a second copy sends only what differs (segments: %s)",
+  async (has) => {
+    if (has) useSmallSegments();
+    const { order, copy, sh, wire } = await setUp();
+    sh(
+      "a",
+      String.raw`mkdir -p d/e gone; head -c 5000000 /dev/urandom >big; : >empty; echo 1 >"$(printf 'caf\351\n\205 x')"; echo 2 >d/ü
     ln d/ü hard; ln -s /no/such link; ln -s .. d/up; truncate -s 5M sparse; echo end >>sparse; truncate -s 7500K sparse; mkfifo pipe
     chown 12:34 empty 2>/dev/null || :; chmod 2750 empty; find . -exec touch -h -d @1000000 {} +`,
-  );
-  // The files count as settled.
-  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 600_000 });
-  await copy();
-  sh(
-    "a",
-    "printf changed | dd of=big bs=1 seek=2000000 conv=notrunc status=none; rm -r gone pipe; mv d moved; touch -d @1000000 . big",
-  );
-  wire.bytes = 0;
-  await copy();
-  expect(Math.round(wire.bytes / 2 ** 20)).toBe(1);
-  expect((await order({ promoting: true })).b?.unpacked).toBe(true);
-  const tree = String.raw`{ find . -printf '%p %y %m %U:%G %n %l %Ts\n'; find . -type f -exec cksum {} +; } | LC_ALL=C sort`;
-  expect(sh("b", tree)).toBe(sh("a", tree));
-});
+    );
+    // The files count as settled.
+    vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 600_000 });
+    await copy();
+    sh(
+      "a",
+      "printf changed | dd of=big bs=1 seek=2000000 conv=notrunc status=none; rm -r gone pipe; mv d moved; touch -d @1000000 . big",
+    );
+    wire.bytes = 0;
+    await copy();
+    expect(Math.round(wire.bytes / 2 ** 20)).toBe(1);
+    expect((await order({ promoting: true })).b?.unpacked).toBe(true);
+    const tree = String.raw`{ find . -printf '%p %y %m %U:%G %n %l %Ts\n'; find . -type f -exec cksum {} +; } | LC_ALL=C sort`;
+    expect(sh("b", tree)).toBe(sh("a", tree));
+  },
+);
 
 it("a copy that breaks off, or finds no data, leaves the one before", async () => {
   const { order, copy, sh, wire } = await setUp();
@@ -108,6 +113,47 @@ it("a copy that breaks off, or finds no data, leaves the one before", async () =
   await expect(copy()).rejects.toThrow("a: the volume's data is missing");
   await order({ promoting: true });
   expect(sh("b", "cat *")).toBe("old\n");
+});
+
+it("a file that has become large keeps its chunks, and the replica mends its segments and keeps no others", async () => {
+  const { order, copy, sh, wire, placeOn } = await setUp();
+  const inReplica = (script: string): string => sh("a", `cd ${placeOn("b")}@replica; ${script}`).trim();
+  const change = (...places: number[]) =>
+    places.map((at) => sh("a", `head -c 9 /dev/urandom | dd of=big bs=1M seek=${at} conv=notrunc status=none`));
+  const sentMiB = async (): Promise<number> => {
+    wire.bytes = 0;
+    await copy();
+    return Math.round(wire.bytes / 2 ** 20);
+  };
+  const promoted = async () => [(await order({ promoting: true })).b?.unpacked, await order()][0];
+  sh("a", "head -c 10M /dev/urandom >big");
+  await copy();
+  useSmallSegments();
+  change(5);
+  // The files count as settled.
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 600_000 });
+  expect([await sentMiB(), inReplica("ls chunks")]).toEqual([1, ""]);
+
+  const before = sh("a", "cksum big");
+  change(0, 4, 5, 8, 9);
+  [wire.bytes, wire.breaksAt] = [0, 3.5 * 2 ** 20];
+  await expect(copy()).rejects.toThrow("broke off");
+  wire.breaksAt = Infinity;
+  await order({ promoting: true });
+  expect(sh("b", "cksum big")).toBe(before);
+  await order();
+  await copy();
+  // Ten chunks, and three lists.
+  expect(inReplica("find segments -type f | wc -l")).toBe("13");
+
+  inReplica("rm $(find segments -size +100k | head -n 1)");
+  expect([await promoted(), await sentMiB()]).toEqual([{ fault: `the replica's copy of "/big" is damaged` }, 1]);
+  await order({ promoting: true });
+  expect(sh("b", "cksum big")).toBe(sh("a", "cksum big"));
+  await order();
+  sh("a", "rm big");
+  await copy();
+  expect(inReplica("ls segments")).toBe("");
 });
 
 it("a replica refuses an older order and an older epoch", async () => {

@@ -17,6 +17,8 @@ import { userOptions, withUser } from "../../agent/workloads/runtime/vm/qemu-use
 import { askMonitor } from "../../agent/workloads/runtime/vm/qmp.ts";
 import { has, linux } from "../../agent/workloads/runtime/vm/testing/guests.ts";
 import { id, startPair } from "./testing/pair.ts";
+import { readAt } from "./testing/blocks.ts";
+import { useSmallSegments } from "./testing/small-segments.ts";
 
 vi.mock(import("../../agent/storage/replication/store.ts"), { spy: true });
 
@@ -102,27 +104,31 @@ describe.skipIf(!has("qemu-img") || !has(qemu)).each(["folder", "qcow2"] as cons
   "a machine's disk on %s",
   { timeout: 240_000 },
   (driver) => {
-    it("is copied without a pause, and only its changes are read, also after a copy that broke off", async () => {
-      const { start, stop, io, copy, promoted, wire, diskOn } = await setUp(driver);
-      await start();
-      const expected = await fill(io);
-      expect(await copy()).toBe(8);
-      for (const command of ["write -P 99 1048064 1k", "discard 4M 1M", "write -z 5M 64k", "write -P 98 24M 4k"])
-        await io(command);
-      expected
-        .fill(99, MiB - 512, MiB + 512)
-        .fill(0, 4 * MiB, 5 * MiB + 65_536)
-        .fill(98, 24 * MiB);
-      wire.breaksAt = MiB / 2;
-      await expect(copy()).rejects.toThrow("broke off");
-      wire.breaksAt = Infinity;
-      // QEMU knows nothing of this write, so only a copy that read the whole disk would have it.
-      if (driver === "folder") writeFileSync(diskOn("a"), Buffer.from(expected).fill(77, 20 * MiB, 21 * MiB), { flag: "r+" });
-      expect([await copy(), await copy()]).toEqual([3, 0]);
-      expect((await promoted()).equals(expected)).toBe(true);
-      expect(readdirSync(dirname(dirname(diskOn("a"))))).toEqual([id]);
-      await stop();
-    });
+    it.for([false, true])(
+      "is copied without a pause, and only its changes are read, also after a break (segments: %s)",
+      async (isLarge) => {
+        if (isLarge) useSmallSegments();
+        const { start, stop, io, copy, promoted, wire, diskOn } = await setUp(driver);
+        await start();
+        const expected = await fill(io);
+        expect(await copy()).toBe(8);
+        for (const command of ["write -P 99 1048064 1k", "discard 4M 1M", "write -z 5M 64k", "write -P 98 24M 4k"])
+          await io(command);
+        expected
+          .fill(99, MiB - 512, MiB + 512)
+          .fill(0, 4 * MiB, 5 * MiB + 65_536)
+          .fill(98, 24 * MiB);
+        wire.breaksAt = MiB / 2;
+        await expect(copy()).rejects.toThrow("broke off");
+        wire.breaksAt = Infinity;
+        // QEMU knows nothing of this write, so only a copy that read the whole disk would have it.
+        if (driver === "folder") writeFileSync(diskOn("a"), Buffer.from(expected).fill(77, 20 * MiB, 21 * MiB), { flag: "r+" });
+        expect([await copy(), await copy()]).toEqual([3, 0]);
+        expect((await promoted()).equals(expected)).toBe(true);
+        expect(readdirSync(dirname(dirname(diskOn("a"))))).toEqual([id]);
+        await stop();
+      },
+    );
 
     it("has the writes that no copy saw, after a stop and after another start", async () => {
       const { start, stop, io, copy, promoted } = await setUp(driver);
@@ -189,6 +195,15 @@ it.skipIf(!has("qemu-img") || !has(qemu))(
   },
   120_000,
 );
+
+it.skipIf(!has("qemu-io"))("the copy of a disk of 1 TiB lists only where it has data", { timeout: 120_000 }, async () => {
+  const { copy, order, diskOn } = await setUp("qcow2");
+  execFileSync("qemu-img", ["resize", "-q", diskOn("a"), "1T"]);
+  execFileSync("qemu-io", ["-c", "write -P 120 1000G 1M", diskOn("a")]);
+  expect([await copy(), await copy()]).toEqual([1, 0]);
+  await order({ promoting: true });
+  expect(readAt(join(dirname(diskOn("b")), "restored.raw"), 1_000 * 2 ** 30 - 1, 3)).toBe("\0xx");
+});
 
 /** Puts a script in the place of a program. */
 function fake(folder: string, program: string, script: string): void {

@@ -1,4 +1,5 @@
 /** What a copy of a volume consists of. Names are bytes, held as Latin-1 text. */
+import { hash } from "node:crypto";
 import { posix } from "node:path";
 
 export const chunkBytes = 2 ** 20;
@@ -8,6 +9,17 @@ export const entriesMax = 200_000;
 export const pathBytesMax = 3_000;
 /** Stands for a chunk of zeros, which is neither sent nor written. */
 export const hole = "";
+/**
+ * A larger file is listed in segments of so many chunks, and neither end holds more than one segment's digests (segments.ts). `chunks` is
+ * part of the stored format. Only tests change these.
+ */
+export const segmentation = { aboveBytes: 32 * 2 ** 30, chunks: 1_024 };
+/** The only chunk of such a file. A replica that knows segments says that it has it. To an older one the copy is damaged, and not empty. */
+export const segmented = "segmented";
+
+const zeros = Buffer.alloc(chunkBytes);
+export const digestOfChunk = (bytes: Buffer): string =>
+  bytes.equals(zeros.subarray(0, bytes.length)) ? hole : hash("sha256", bytes);
 
 interface Inode {
   /** "/" is the volume. */
@@ -25,6 +37,8 @@ export type FileEntry = Inode & {
   readonly type: "file";
   readonly size: number;
   readonly chunks: readonly string[];
+  /** Of a large file: the digest of each segment's list of chunks, or `hole`. */
+  readonly segments?: readonly string[];
   readonly settled: boolean;
 };
 export type Entry =
@@ -38,7 +52,7 @@ export const bytesOf = (name: string): Buffer => Buffer.from(name, "latin1");
 
 export const filesOf = (listing: Listing) => [...listing.values()].filter((entry) => entry.type === "file");
 export const chunksOf = (listing: Listing): Set<string> =>
-  new Set(filesOf(listing).flatMap(({ chunks }) => chunks.filter((chunk) => chunk !== hole)));
+  new Set(filesOf(listing).flatMap(({ chunks }) => chunks.filter((chunk) => chunk !== hole && chunk !== segmented)));
 
 /** Takes an entry that another node has sent. None can lead out of the volume: its parent is a folder of the listing. */
 export function addEntry(listing: Map<string, Entry>, json: string): void {
@@ -52,7 +66,8 @@ export function addEntry(listing: Map<string, Entry>, json: string): void {
   listing.set(path, entry);
 }
 
-const contentOf = (entry: Entry): string => (entry.type === "file" ? entry.chunks.join() : "target" in entry ? entry.target : "");
+const contentOf = (entry: Entry): string =>
+  entry.type === "file" ? (entry.segments ?? entry.chunks).join() : "target" in entry ? entry.target : "";
 
 export const isSameListing = (a: Listing, b: Listing): boolean =>
   a.size === b.size &&

@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { replicaFolder } from "../drivers/folder.ts";
 import type { LvmDriver } from "../drivers/lvm.ts";
 import { fileMirror } from "./file-mirror.ts";
-import { chunkBytes, hole } from "./listing.ts";
+import type { Chunks } from "./disk-chunks.ts";
+import { chunkBytes } from "./listing.ts";
 import { timeText, type Mirror } from "./mirror.ts";
+import { readContent } from "./segment-store.ts";
 import { sendDisk } from "./send-disk.ts";
 import { ReplicaStore } from "./store.ts";
 
@@ -32,7 +34,7 @@ export function lvmMirror(place: string, id: string, driver: LvmDriver): Mirror 
       const entry = (await store.listing()).get(path);
       if (entry?.type !== "file") throw new Error("the replica has no disk");
       await setAside();
-      await driver.replace(id, entry.size, "device", (stage) => writeDisk(store, entry.chunks, stage.path, signal));
+      await driver.replace(id, entry.size, "device", (stage) => writeDisk(readContent(store, entry), stage.path, signal));
       await writeFile(done, "");
     },
     setAside,
@@ -41,14 +43,11 @@ export function lvmMirror(place: string, id: string, driver: LvmDriver): Mirror 
 }
 
 /** A new logical volume reads as zeros. */
-async function writeDisk(store: ReplicaStore, chunks: readonly string[], device: string, signal: AbortSignal): Promise<void> {
+async function writeDisk(chunks: Chunks, device: string, signal: AbortSignal): Promise<void> {
   const file = await open(device, "r+");
   try {
-    for (const [at, digest] of chunks.entries()) {
+    for await (const [at, bytes] of chunks) {
       signal.throwIfAborted();
-      if (digest === hole) continue;
-      const bytes = await store.chunk(digest);
-      if (bytes === null) throw new Error("the replica's copy of the disk is damaged");
       const { bytesWritten } = await file.write(bytes, 0, bytes.length, at * chunkBytes);
       if (bytesWritten < bytes.length) throw new Error(`${device} has no room for the disk`);
     }

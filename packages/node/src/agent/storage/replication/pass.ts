@@ -4,16 +4,20 @@
  * `path` is an entry's path within the volume, and `place` the path by which this process opens it. A stamp is a file's inode number, size
  * and times.
  */
-import { hash } from "node:crypto";
 import { constants, type Stats } from "node:fs";
 import { lstat, open, readdir, readlink } from "node:fs/promises";
-import { bytesOf, chunkBytes, entriesMax, hole, pathBytesMax, type Entry, type FileEntry, type Listing } from "./listing.ts";
+import type { Chunks } from "./disk-chunks.ts";
+import { bytesOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented } from "./listing.ts";
+import type { Entry, FileEntry, Listing } from "./listing.ts";
+import type { SegmentSender } from "./segments.ts";
 
 export interface PassOptions {
   /** The listing of an earlier pass. Files that have not changed since then are not read. */
   readonly before: Listing;
   /** Called for each chunk that is read and is not all zeros. The bytes are valid until it resolves. `settled`: see `settledMs`. */
   readonly onChunk: (digest: string, bytes: Buffer, settled: boolean) => Promise<void>;
+  /** It gets the chunks of large files in place of `onChunk`. */
+  readonly segments?: SegmentSender;
   /** The task is paused, so the pass syncs no file: that would lengthen the pause. */
   readonly isPaused: boolean;
   readonly signal: AbortSignal;
@@ -28,7 +32,6 @@ const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
  */
 const settledMs = 2_000;
 const statsAtOnce = 64;
-const zeros = Buffer.alloc(chunkBytes);
 
 export async function pass(folder: string, options: PassOptions): Promise<Listing> {
   const walk = new Walk(options);
@@ -91,26 +94,38 @@ class Walk {
       const settled = !this.#o.isPaused && now - stats.ctimeMs > settledMs;
       // Flush first: a write to a mapped page that is already dirty does not change the file's times.
       if (settled) await handle.datasync();
-      const chunks: string[] = [];
+      const [buffer, { signal }] = [this.#buffer, this.#o];
       let size = 0;
-      // A short read ends the loop, because only the last chunk may be smaller than the others.
-      while (size < stats.size && size === chunks.length * chunkBytes) {
-        this.#o.signal.throwIfAborted();
-        const { bytesRead } = await handle.read(this.#buffer, 0, Math.min(chunkBytes, stats.size - size), size);
-        const bytes = this.#buffer.subarray(0, bytesRead);
-        const digest = bytes.equals(zeros.subarray(0, bytesRead)) ? hole : hash("sha256", bytes);
-        if (digest !== hole) await this.#o.onChunk(digest, bytes, settled);
-        chunks.push(digest);
-        size += bytesRead;
+      async function* read(): Chunks {
+        // A short read ends the loop, because only the last chunk may be smaller than the others.
+        for (let index = 0; size < stats.size && size === index * chunkBytes; index++) {
+          signal.throwIfAborted();
+          const { bytesRead } = await handle.read(buffer, 0, Math.min(chunkBytes, stats.size - size), size);
+          size += bytesRead;
+          yield [index, buffer.subarray(0, bytesRead)];
+        }
       }
+      const content = this.#o.segments?.takes(stats.size)
+        ? { chunks: [segmented], segments: await this.#o.segments.send(path, stats.size, [], read()) }
+        : { chunks: await this.#listChunks(read(), settled) };
       const inode = inodeOf(path, stats);
       // A file that has shrunk meanwhile has a new stamp. One that ends early with the same stamp points to a fault of the disk.
       if (size < stats.size && inodeOf(path, await handle.stat()).stamp === inode.stamp)
         throw new Error(`${shown(path)} cannot be read to its end; check this disk`);
-      return { type: "file", ...inode, size, chunks, settled };
+      return { type: "file", ...inode, size, ...content, settled };
     } finally {
       await handle.close();
     }
+  }
+
+  async #listChunks(chunks: Chunks, settled: boolean): Promise<readonly string[]> {
+    const digests: string[] = [];
+    for await (const [, bytes] of chunks) {
+      const digest = digestOfChunk(bytes);
+      if (digest !== hole) await this.#o.onChunk(digest, bytes, settled);
+      digests.push(digest);
+    }
+    return digests;
   }
 
   #add(entry: Entry): void {

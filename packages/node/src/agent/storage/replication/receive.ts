@@ -2,28 +2,35 @@
  * The replica's end of a copy of files (send.ts is the other). It tells the primary what it has, and then receives two listings, each after its
  * new chunks: a "draft" from the first pass, and the final one, which it commits.
  */
-import { addEntry, type Entry } from "./listing.ts";
+import { addEntry, segmented, type Entry } from "./listing.ts";
 import type { Records } from "./records.ts";
-import { ReplicaStore } from "./store.ts";
+import { SegmentReceiver } from "./segment-store.ts";
+import { drawSample, ReplicaStore } from "./store.ts";
 
 export async function receiveFiles(records: Records, place: string): Promise<void> {
-  const store = new ReplicaStore(place);
+  const [store, sample] = [new ReplicaStore(place), drawSample()];
   // A listing that is missing or damaged only makes the primary read everything.
-  await records.writeListing(await store.listing().catch(() => new Map()));
-  for (const digest of await store.inventory()) await records.write("have", digest);
+  const segments = new SegmentReceiver(store, await store.listing().catch(() => new Map()), sample);
+  await records.writeListing(await segments.inspect());
+  for (const digest of [segmented, ...(await store.inventory(sample))]) await records.write("have", digest);
   await records.write("done");
-  await store.dropNewBesides(await receivePass(records, store, "draft"));
-  await store.commit(await receivePass(records, store, "done"));
+  const draft = await receivePass(records, store, segments, "draft");
+  await Promise.all([store.dropNewBesides(draft), segments.dropBesides(draft)]);
+  const listing = await receivePass(records, store, segments, "done");
+  segments.check(listing);
+  await store.commit(listing);
+  await segments.tidy(listing);
   await records.write("done");
   await records.end();
 }
 
-async function receivePass(records: Records, store: ReplicaStore, last: "draft" | "done") {
+async function receivePass(records: Records, store: ReplicaStore, segments: SegmentReceiver, last: "draft" | "done") {
   const listing = new Map<string, Entry>();
   for (;;) {
-    const { type, content } = await records.read("chunk", "entry", last);
+    const { type, content } = await records.read("chunk", "entry", "segment", last);
     if (type === last) return listing;
     if (type === "chunk") await store.add(content);
+    else if (type === "segment") await segments.receive(records, content);
     else addEntry(listing, content.toString());
   }
 }

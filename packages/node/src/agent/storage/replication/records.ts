@@ -5,11 +5,11 @@ import type { StreamEnd } from "../../workloads/streams/stream-end.ts";
 import type { Listing } from "./listing.ts";
 
 /** A record's type byte is its index in this list. */
-const types = ["epoch", "entry", "have", "chunk", "draft", "done"] as const;
+const types = ["epoch", "entry", "have", "chunk", "draft", "done", "segment", "list"] as const;
 type RecordType = (typeof types)[number];
 
 const headBytes = 5;
-/** Enough for the entry of a file of 950 GiB, which lists the digest of every chunk. */
+/** An agent of 0.5.0 lists every chunk of a file in its entry, which is this long for 950 GiB. */
 const recordBytesMax = 64 * 2 ** 20;
 
 export class Records {

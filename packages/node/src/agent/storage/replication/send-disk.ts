@@ -5,7 +5,7 @@
  * Invariant: a bitmap has every write since the moment of the listing that bears its tag. So that listing, with the chunks that the
  * bitmap marks, is the disk. Without such a bitmap, as after a start or a migration, the whole disk is read.
  */
-import { hash, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { constants, open, rm, type FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
@@ -13,10 +13,20 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { endDiskCopy, TrackedDisk, type MachineDisk } from "../../workloads/runtime/vm/disk-copy.ts";
 import { measureFileSystem } from "../drivers/file-system.ts";
 import { readQcow2, readQcow2Header, readRaw, type Chunks } from "./disk-chunks.ts";
-import { chunkBytes, hole, isSameListing, type Entry, type Listing } from "./listing.ts";
+import {
+  chunkBytes,
+  digestOfChunk,
+  hole,
+  isSameListing,
+  segmented,
+  type Entry,
+  type FileEntry,
+  type Listing,
+} from "./listing.ts";
 import type { Source } from "./mirror.ts";
 import { pass } from "./pass.ts";
 import type { Records } from "./records.ts";
+import { SegmentSender } from "./segments.ts";
 import { inventory } from "./send.ts";
 import { hasRoom } from "./store.ts";
 
@@ -31,8 +41,6 @@ export interface DiskVolume {
   readonly hasFiles: boolean;
 }
 
-const zeros = Buffer.alloc(chunkBytes);
-
 export async function sendDisk(records: Records, disk: DiskVolume, source: Source, signal: AbortSignal) {
   const { listing, held } = await inventory(records);
   const [copy, machine] = [new DiskCopy(records, disk, listing, held, signal), source.machine?.()];
@@ -46,16 +54,20 @@ class DiskCopy {
   /** What the replica has: the listing of its copy, and chunks. */
   readonly #before: Listing;
   readonly #held: Set<string>;
+  readonly #sender: SegmentSender;
   readonly #signal: AbortSignal;
   readonly #began = performance.now();
   readonly #tag = randomUUID();
   #others: Listing;
   #chunks: string[] = [];
+  /** Set for a large disk. */
+  #segments: readonly string[] | undefined;
   #sizeBytes = 0;
   #afterMs = 0;
 
   constructor(records: Records, disk: DiskVolume, before: Listing, held: Set<string>, signal: AbortSignal) {
     [this.#records, this.#disk, this.#before, this.#held, this.#signal] = [records, disk, before, held, signal];
+    this.#sender = new SegmentSender(records, held);
     this.#others = disk.hasFiles ? before : new Map([["/", { type: "folder", ...inodeOf("/", 0o700, "") }]]);
   }
 
@@ -63,10 +75,11 @@ class DiskCopy {
     await endDiskCopy(machine.runFolder);
     const [tracked, known] = [new TrackedDisk(machine, chunkBytes), this.#before.get(this.#disk.path)];
     const { sizeBytes, changedBytes } = await tracked.inspect();
-    const base = known?.type === "file" && known.size === sizeBytes && changedBytes.has(known.stamp) ? known : undefined;
+    const isAlike = known?.type === "file" && known.size === sizeBytes && "segments" in known === this.#sender.takes(sizeBytes);
+    const base = isAlike && changedBytes.has(known.stamp) ? known : undefined;
     let since = base?.stamp;
     await tracked.untrackAllBut(since);
-    this.#beginWith(sizeBytes, base?.chunks);
+    this.#beginWith(sizeBytes, base);
     // Reading a raw disk while it changes needs no room, and the bitmap tells what to read again. A qcow2 image's tables are in QEMU's cache.
     if (since === undefined && this.#disk.format === "raw") {
       await tracked.track((since = randomUUID()));
@@ -90,7 +103,8 @@ class DiskCopy {
   /** The replica expects a draft before the listing that it commits. */
   async commit() {
     const [{ path }, size] = [this.#disk, this.#sizeBytes];
-    const entry: Entry = { type: "file", ...inodeOf(path, 0o600, this.#tag), size, chunks: this.#chunks, settled: false };
+    const content = this.#segments === undefined ? { chunks: this.#chunks } : { chunks: [segmented], segments: this.#segments };
+    const entry: Entry = { type: "file", ...inodeOf(path, 0o600, this.#tag), size, ...content, settled: false };
     const listing = new Map(this.#others).set(path, entry);
     for (const last of ["draft", "done"] as const) {
       await this.#records.writeListing(listing);
@@ -100,9 +114,10 @@ class DiskCopy {
     return { afterMs: this.#afterMs, bytes: size };
   }
 
-  #beginWith(sizeBytes: number, chunks?: readonly string[]): void {
+  #beginWith(sizeBytes: number, base?: FileEntry): void {
     this.#sizeBytes = sizeBytes;
-    this.#chunks = chunks === undefined ? Array.from({ length: Math.ceil(sizeBytes / chunkBytes) }, () => hole) : [...chunks];
+    if (this.#sender.takes(sizeBytes)) this.#segments = base?.segments ?? [];
+    else this.#chunks = Array.from({ length: Math.ceil(sizeBytes / chunkBytes) }, (_, at) => base?.chunks[at] ?? hole);
   }
 
   /** QEMU copies to this disk, so the network's speed does not matter to the guest. The image has no name, so a crash leaves nothing. */
@@ -146,6 +161,7 @@ class DiskCopy {
     this.#others = await pass(this.#disk.place, {
       before,
       onChunk,
+      segments: this.#sender,
       isPaused: false,
       signal: this.#signal,
       except: this.#disk.path,
@@ -154,10 +170,20 @@ class DiskCopy {
   }
 
   async #send(chunks: Chunks, onChunk?: () => void): Promise<void> {
-    for await (const [index, bytes] of chunks) {
-      this.#signal.throwIfAborted();
-      onChunk?.();
-      const digest = bytes.equals(zeros.subarray(0, bytes.length)) ? hole : hash("sha256", bytes);
+    const signal = this.#signal;
+    async function* watched(): Chunks {
+      for await (const chunk of chunks) {
+        signal.throwIfAborted();
+        onChunk?.();
+        yield chunk;
+      }
+    }
+    if (this.#segments !== undefined) {
+      this.#segments = await this.#sender.send(this.#disk.path, this.#sizeBytes, this.#segments, watched());
+      return;
+    }
+    for await (const [index, bytes] of watched()) {
+      const digest = digestOfChunk(bytes);
       if (digest !== hole) await this.#sendOnce(digest, bytes);
       this.#chunks[index] = digest;
     }

@@ -7,11 +7,13 @@ import type { Source } from "./mirror.ts";
 import { pass } from "./pass.ts";
 import { whilePaused } from "./pause.ts";
 import type { Records } from "./records.ts";
+import { SegmentSender } from "./segments.ts";
 import { Spool } from "./spool.ts";
 
 export async function sendFiles(records: Records, folder: string, { maxPauseMs, writer }: Source, signal: AbortSignal) {
   const began = performance.now();
   let { listing, held } = await inventory(records);
+  const segments = new SegmentSender(records, held);
   let afterMs = 0;
   let spool: Spool | undefined;
   let isSecondPass = false;
@@ -28,6 +30,7 @@ export async function sendFiles(records: Records, folder: string, { maxPauseMs, 
     listing = await pass(folder, {
       before,
       onChunk,
+      segments,
       isPaused: pause !== undefined,
       signal: AbortSignal.any([signal, pause ?? signal]),
     });

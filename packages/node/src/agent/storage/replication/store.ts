@@ -3,6 +3,7 @@
  * - `listing`: the entries of the newest complete copy, one JSON line each, and last the SHA-256 of those lines.
  * - `chunks/`: the synced chunks that the listing needs.
  * - `new/`: the chunks of a copy that is under way. They are not synced, and no listing counts on them.
+ * - `segments/`: the chunks of large files (segment-store.ts).
  */
 import { createHash, hash, randomBytes } from "node:crypto";
 import { mkdir, open, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
@@ -19,25 +20,13 @@ export async function hasRoom(folder: string, bytes: number): Promise<boolean> {
   return bavail * bsize - bytes >= Math.min(reserveBytesMax, (blocks * bsize) / 10);
 }
 
-export class ReplicaStore {
+export const drawSample = (): string => randomBytes(1).toString("hex");
+
+export class ChunkStore {
   readonly path: string;
 
-  constructor(place: string) {
-    this.path = replicaFolder(place);
-  }
-
-  async listing(): Promise<Listing> {
-    const [listing, sum, file] = [new Map<string, Entry>(), createHash("sha256"), await open(join(this.path, "listing"))];
-    try {
-      for await (const line of file.readLines()) {
-        if (line.startsWith("{")) addEntry(listing, line);
-        else if (line === sum.copy().digest("hex")) return listing;
-        sum.update(`${line}\n`);
-      }
-      throw new Error("the replica's listing is damaged");
-    } finally {
-      await file.close();
-    }
+  constructor(path: string) {
+    this.path = path;
   }
 
   /** Null if it is missing or damaged. */
@@ -50,7 +39,7 @@ export class ReplicaStore {
    * Returns the chunks that need not be sent. It verifies all in `new`, which a crash may have torn, and of the others those whose digest
    * begins with `sample`, by default 1 in 256. A damaged chunk is left out, so that it is sent again.
    */
-  async inventory(sample = randomBytes(1).toString("hex")): Promise<readonly string[]> {
+  async inventory(sample = drawSample()): Promise<readonly string[]> {
     const sound: string[] = [];
     for (const folder of ["chunks", "new"]) {
       await mkdir(join(this.path, folder), { recursive: true, mode: 0o700 });
@@ -72,9 +61,47 @@ export class ReplicaStore {
     if (!(await hasRoom(this.path, bytes))) throw new Error(`there is no room for ${this.path}`);
   }
 
+  /** Makes the new chunks among these durable, and deletes the other new ones. Throws if one is missing. */
+  async accept(needed: ReadonlySet<string>): Promise<void> {
+    await this.keepOnly("new", needed);
+    for (const digest of await this.#names("new")) {
+      await syncPath(join(this.path, "new", digest));
+      await rename(join(this.path, "new", digest), join(this.path, "chunks", digest));
+    }
+    const stored = new Set(await this.#names("chunks"));
+    if ([...needed].some((digest) => !stored.has(digest))) throw new Error("the copy is not complete");
+    await syncPath(join(this.path, "chunks"));
+  }
+
+  async keepOnly(folder: string, needed: ReadonlySet<string>): Promise<void> {
+    for (const digest of await this.#names(folder)) if (!needed.has(digest)) await rm(join(this.path, folder, digest));
+  }
+
+  #names = (folder: string): Promise<readonly string[]> => listNames(join(this.path, folder));
+}
+
+export class ReplicaStore extends ChunkStore {
+  constructor(place: string) {
+    super(replicaFolder(place));
+  }
+
+  async listing(): Promise<Listing> {
+    const [listing, sum, file] = [new Map<string, Entry>(), createHash("sha256"), await open(join(this.path, "listing"))];
+    try {
+      for await (const line of file.readLines()) {
+        if (line.startsWith("{")) addEntry(listing, line);
+        else if (line === sum.copy().digest("hex")) return listing;
+        sum.update(`${line}\n`);
+      }
+      throw new Error("the replica's listing is damaged");
+    } finally {
+      await file.close();
+    }
+  }
+
   /** Deletes the uncommitted chunks that `listing` does not need, so that those of failed copies do not pile up. */
   dropNewBesides(listing: Listing): Promise<void> {
-    return this.#keepOnly("new", chunksOf(listing));
+    return this.keepOnly("new", chunksOf(listing));
   }
 
   /**
@@ -83,25 +110,13 @@ export class ReplicaStore {
    */
   async commit(listing: Listing): Promise<void> {
     const needed = chunksOf(listing);
-    await this.#keepOnly("new", needed);
-    for (const digest of await this.#names("new")) {
-      await syncPath(join(this.path, "new", digest));
-      await rename(join(this.path, "new", digest), join(this.path, "chunks", digest));
-    }
-    const stored = new Set(await this.#names("chunks"));
-    if (listing.size === 0 || [...needed].some((digest) => !stored.has(digest))) throw new Error("the copy is not complete");
-    await syncPath(join(this.path, "chunks"));
+    if (listing.size === 0) throw new Error("the copy is not complete");
+    await this.accept(needed);
     await writeFile(join(this.path, "listing.new"), serialiseListing(listing), { mode: 0o600, flush: true });
     await rename(join(this.path, "listing.new"), join(this.path, "listing"));
     for (const folder of [this.path, dirname(this.path)]) await syncPath(folder);
-    await this.#keepOnly("chunks", needed);
+    await this.keepOnly("chunks", needed);
   }
-
-  async #keepOnly(folder: string, needed: ReadonlySet<string>): Promise<void> {
-    for (const digest of await this.#names(folder)) if (!needed.has(digest)) await rm(join(this.path, folder, digest));
-  }
-
-  #names = (folder: string): Promise<readonly string[]> => listNames(join(this.path, folder));
 }
 
 function* serialiseListing(listing: Listing): Iterable<string> {

@@ -5,8 +5,9 @@ import { dirname, join } from "node:path";
 import { syncPath } from "../drivers/epoch-mark.ts";
 import { finishRestore, restoredFolder, snapshotsFolder } from "../drivers/folder-content.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
-import { bytesOf, chunkBytes, hole, type Entry, type FileEntry } from "./listing.ts";
+import { bytesOf, chunkBytes, type Entry, type FileEntry } from "./listing.ts";
 import { timeText } from "./mirror.ts";
+import { readContent } from "./segment-store.ts";
 import { ReplicaStore } from "./store.ts";
 
 /**
@@ -57,19 +58,15 @@ export async function unpack(place: string, index: number, signal: AbortSignal):
 }
 
 async function writeContent(store: ReplicaStore, entry: FileEntry, path: Buffer, signal: AbortSignal): Promise<void> {
-  const file = await open(path, "ax", 0o600);
+  const file = await open(path, "wx", 0o600);
   try {
-    for (const [at, digest] of entry.chunks.entries()) {
+    for await (const [at, bytes] of readContent(store, entry)) {
       signal.throwIfAborted();
-      if (digest === hole) {
-        await file.truncate(Math.min(entry.size, (at + 1) * chunkBytes));
-        continue;
-      }
-      const bytes = await store.chunk(digest);
-      if (bytes === null) throw new Error(`the replica's copy of ${JSON.stringify(bytesOf(entry.path).toString())} is damaged`);
       await store.expectRoom(bytes.length);
-      await file.appendFile(bytes);
+      const { bytesWritten } = await file.write(bytes, 0, bytes.length, at * chunkBytes);
+      if (bytesWritten < bytes.length) throw new Error(`there is no room for ${store.path}`);
     }
+    await file.truncate(entry.size);
   } finally {
     await file.close();
   }
