@@ -167,7 +167,7 @@ export function signerFault({ namespaces, validAfter, validBefore }: Signer, nam
 }
 
 /** PATTERNS of ssh_config(5): one must match, and none that begins with `!`. */
-function matchesList(word: string, list: string): boolean {
+export function matchesList(word: string, list: string): boolean {
   const matching = list.split(",").filter((pattern) => matches(word, pattern.replace(/^!/, "")));
   return matching.length > 0 && !matching.some((pattern) => pattern.startsWith("!"));
 }

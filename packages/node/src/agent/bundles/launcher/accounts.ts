@@ -54,3 +54,8 @@ export async function findOwner(root: string, owner: string | undefined): Promis
   const group = groupName === undefined ? user : (await readGroups(root)).find(({ name }) => name === groupName);
   return user === undefined || group === undefined ? null : { uid: user.uid, gid: group.gid };
 }
+
+/** By the range of login.defs(5). */
+export const isPerson = ({ uid }: User): boolean => uid >= 1_000 && uid < 60_000;
+
+export const refusesLogin = (shell: string): boolean => /\/(?:nologin|false|true)$/.test(shell);

@@ -1,9 +1,9 @@
 /** What the launcher keeps on a host between runs (docs/internals/bundles/launcher.md). */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { open } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing, readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, makeFolder, readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { LauncherFault, type LauncherResult, type Verb } from "./events.ts";
@@ -76,4 +76,12 @@ export async function lockState(root: string, mode: "shared" | "exclusive"): Pro
   await folder.close();
   if (code === 1) throw new LauncherFault("busy", "another run of the launcher is changing this host", "wait until it has ended");
   throw new LauncherFault("preflight", `cannot lock ${stateFolder} with flock`, "install the package util-linux");
+}
+
+/** An empty folder for a step, which only root can enter. The run removes it. */
+export async function makeScratch(root: string, name: string): Promise<string> {
+  const path = statePath(root, "scratch", name);
+  await rm(path, { recursive: true, force: true });
+  await makeFolder(path, 0o700);
+  return path;
 }

@@ -52,3 +52,16 @@ export async function planEach<T>(things: Iterable<T>, plan: (thing: T) => Promi
 /** "a, b, c and 4 more". */
 export const listSome = (names: readonly string[], most = 5): string =>
   `${names.slice(0, most).join(", ")}${names.length > most ? ` and ${names.length - most} more` : ""}`;
+
+/** For a file that is the launcher's alone. An empty text means that there is none. */
+export const planText = (host: LauncherHost, path: string, text: string, options?: WriteOptions): Promise<readonly Step[]> =>
+  text === "" ? planRemoval(host, path) : planFile(host, path, text, options);
+
+/** Empty if there are no lines. */
+export function withHeader(lines: readonly string[]): string {
+  const body = lines.map((line) => line.trimEnd()).filter((line) => line !== "");
+  return body.length === 0 ? "" : `# From the role bundle. aetherd bundle repair undoes any change.\n${body.join("\n")}\n`;
+}
+
+export const inNameOrder = (texts: Readonly<Record<string, string>>): readonly string[] =>
+  Object.keys(texts).toSorted().flatMap((name) => texts[name] ?? []);
