@@ -16,4 +16,7 @@ if (args[0] === "agent") {
   becomeAgentProgram(import.meta.filename, args);
   process.exit(await (await import("./daemon/agent-main.ts")).agentMain(args.slice(1), process.env));
 }
-await (await import("./daemon/main.ts")).main(args, process.env);
+if (args[0] === "bundle") {
+  const { bundleMain, stopSignal } = await import("./daemon/bundle-main.ts");
+  process.exitCode = await bundleMain(args.slice(1), process.env, stopSignal());
+} else await (await import("./daemon/main.ts")).main(args, process.env);

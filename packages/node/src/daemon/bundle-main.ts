@@ -15,7 +15,10 @@ import { version } from "../base/process/version.ts";
 import { openBundle } from "../host/role-bundle/open.ts";
 import { BadBundle } from "../host/role-bundle/verified.ts";
 
-const inputNames = (kind: "plain" | "secret"): string => Object.keys(inputKinds).filter((name) => inputKinds[name] === kind).join(", ");
+const inputNames = (kind: "plain" | "secret"): string =>
+  Object.keys(inputKinds)
+    .filter((name) => inputKinds[name] === kind)
+    .join(", ");
 
 const usage = `aetherd bundle: makes this host what a role bundle says
 
@@ -56,7 +59,15 @@ Exit codes:
   4   refused before the first step
 `;
 
-const fileOfVerb = { plan: "needed", install: "needed", upgrade: "needed", check: "optional", repair: "optional", diagnose: "optional", rollback: "none" } as const;
+const fileOfVerb = {
+  plan: "needed",
+  install: "needed",
+  upgrade: "needed",
+  check: "optional",
+  repair: "optional",
+  diagnose: "optional",
+  rollback: "none",
+} as const;
 
 const options = {
   signers: { type: "string" },
@@ -83,23 +94,34 @@ export function stopSignal(): AbortSignal {
   return stop.signal;
 }
 
-export async function bundleMain(args: readonly string[], env: NodeJS.ProcessEnv, signal?: AbortSignal, print = printToProcess): Promise<number> {
+export async function bundleMain(
+  args: readonly string[],
+  env: NodeJS.ProcessEnv,
+  signal?: AbortSignal,
+  print = printToProcess,
+): Promise<number> {
   if (args.includes("--help") || args.includes("-h")) return (print("stdout", [usage.trimEnd()]), exitCodes.done);
   const request = await parseRequest(args).catch(errorText);
-  if (typeof request === "string") return (print("stderr", [`error: ${request}`, "hint: see aetherd bundle --help"]), exitCodes.usage);
+  if (typeof request === "string")
+    return (print("stderr", [`error: ${request}`, "hint: see aetherd bundle --help"]), exitCodes.usage);
   const { verb, file, isJson, notes, ...given } = request;
   const onEvent = (event: LauncherEvent): void => {
     print("stdout", isJson ? [JSON.stringify(event)] : formatEvent(event, verb as Verb));
-    if (event.type === "ended" && event.error !== undefined) print("stderr", [`error: ${event.error.message}`, `hint: ${event.error.hint}`]);
+    if (event.type === "ended" && event.error !== undefined)
+      print("stderr", [`error: ${event.error.message}`, `hint: ${event.error.hint}`]);
   };
   for (const text of notes) onEvent({ type: "note", text });
-  const source = await (file === undefined ? undefined : openBundle(file).catch((error: unknown) => void onEvent(unreadable(file, error))));
+  const source = await (file === undefined
+    ? undefined
+    : openBundle(file).catch((error: unknown) => void onEvent(unreadable(file, error))));
   if (file !== undefined && source === undefined && verb !== "diagnose") return exitCodeOf.refused;
   const run = { ...given, source, signal, launcherVersion: version, root: env["AETHER_ROOT"] || "/" };
   try {
     if (verb !== "diagnose") return exitCodeOf[(await runLauncher({ ...run, verb, onEvent })).outcome];
     const report = await diagnose(run);
-    const sections = Object.entries(report).map(([name, lines]) => [`${name}:`, ...(lines.length > 0 ? lines : ["none"])].join("\n  "));
+    const sections = Object.entries(report).map(([name, lines]) =>
+      [`${name}:`, ...(lines.length > 0 ? lines : ["none"])].join("\n  "),
+    );
     print("stdout", isJson ? [JSON.stringify(report)] : sections);
     return exitCodes.done;
   } finally {
@@ -127,7 +149,9 @@ async function parseRequest(args: readonly string[]) {
   if (more.length > 0 || (file !== undefined && fileOfVerb[verb] === "none")) throw new Error(`${verb} was given too many words`);
   if (!["json", undefined].includes(values.output)) throw new Error("--output takes only json");
   const notes = [
-    ...(values.roles === undefined ? [] : ["--roles selects nothing: the bundle is the role, and all of its components are used"]),
+    ...(values.roles === undefined
+      ? []
+      : ["--roles selects nothing: the bundle is the role, and all of its components are used"]),
     ...(values.force === undefined ? [] : ["--force is not needed: each run looks at the host and corrects what differs"]),
   ];
   return {
@@ -159,9 +183,13 @@ async function parseInputs(kind: "plain" | "secret", pairs: readonly string[] = 
     if (kind === "plain" && inputKinds[name] === "secret")
       throw new Error(`${name} is a secret, and every user can read a command line: say --secret ${name}=FILE`);
     if (inputKinds[name] !== kind)
-      throw new Error(`${kind === "plain" ? "--set takes NAME=VALUE" : "--secret takes NAME=FILE"}, with one of ${inputNames(kind)}`);
+      throw new Error(
+        `${kind === "plain" ? "--set takes NAME=VALUE" : "--secret takes NAME=FILE"}, with one of ${inputNames(kind)}`,
+      );
     const read = (): Promise<string> =>
-      readFile(value, "utf8").catch((error: unknown) => Promise.reject(new Error(`cannot read the file of ${name}: ${errnoOf(error)}`)));
+      readFile(value, "utf8").catch((error: unknown) =>
+        Promise.reject(new Error(`cannot read the file of ${name}: ${errnoOf(error)}`)),
+      );
     inputs[name] = kind === "plain" ? value : (await read()).replace(/\r?\n$/, "");
     if (inputs[name] === "") throw new Error(`the file of ${name} is empty`);
   }

@@ -14,6 +14,7 @@ Examples:
   AETHER_NODE_CONFIG="$(cat node.json)" aetherd
   aetherd --join /etc/aether/join.json
   aetherd agent --help
+  aetherd bundle --help
 
 Options:
   --config FILE   the node's configuration (JSON); without it, AETHER_NODE_CONFIG holds the JSON itself

@@ -45,9 +45,15 @@ export const planDebs: Planner = async (component, host) => {
   const same = offered.filter(({ name, version }) => present.get(name)?.version === version);
   const cut = same.filter(({ name }) => present.get(name)?.status !== "i ");
   const damaged = await listDamaged(host, same);
-  const names = (debs: readonly Offered[], verb: string) => debs.length > 0 && `${verb} ${listSome(debs.map(({ name }) => name), 12)}`;
+  const names = (debs: readonly Offered[], verb: string) =>
+    debs.length > 0 &&
+    `${verb} ${listSome(
+      debs.map(({ name }) => name),
+      12,
+    )}`;
   const parts = [
-    (cut.length > 0 || (await listFolder(join(host.root, "var/lib/dpkg/updates"))).length > 0) && "finish the work of dpkg, which was cut",
+    (cut.length > 0 || (await listFolder(join(host.root, "var/lib/dpkg/updates"))).length > 0) &&
+      "finish the work of dpkg, which was cut",
     names(missing, "install"),
     names(older, "upgrade"),
     names(damaged, "restore changed or missing files of"),
@@ -80,10 +86,13 @@ async function install(
   const request = ["install", "--yes", "--no-install-recommends", "--fix-broken", "--reinstall"];
   request.push(...wanted.map(({ name, version }) => `${name}=${version}`));
   const simulated = await apt("--simulate", ...request);
-  const listed = (action: string): readonly string[] => [...simulated.matchAll(new RegExp(`^${action} (\\S+)`, "gm"))].map(([, name = ""]) => name);
+  const listed = (action: string): readonly string[] =>
+    [...simulated.matchAll(new RegExp(`^${action} (\\S+)`, "gm"))].map(([, name = ""]) => name);
   const succeeded = offered.filter(({ name }) => listed("Inst").includes(name)).flatMap(({ succeeds }) => succeeds);
   const present = await listPresent(host);
-  const lost = listed("Remv").filter((name) => ![name, ...(present.get(name)?.provides ?? [])].some((one) => succeeded.includes(one)));
+  const lost = listed("Remv").filter(
+    (name) => ![name, ...(present.get(name)?.provides ?? [])].some((one) => succeeded.includes(one)),
+  );
   if (lost.length > 0) {
     const hint = "remove them yourself, or name them in debs so that the bundle has versions that fit";
     throw new LauncherFault("component", `apt would remove ${listSome(lost, 12)} from this host`, hint);
@@ -100,7 +109,8 @@ async function makeRepository(host: LauncherHost, change: HostChange, { files }:
     await mkdir(dirname(join(scratch, "pool", file.name)), { recursive: true });
     await symlink(await change.stage(file), join(scratch, "pool", file.name));
   }
-  for (const folder of ["lists/partial", "cache/archives/partial", "none"]) await mkdir(join(scratch, folder), { recursive: true });
+  for (const folder of ["lists/partial", "cache/archives/partial", "none"])
+    await mkdir(join(scratch, folder), { recursive: true });
   // The index's signature stands in for the repository's.
   await writeFile(join(scratch, "sources.list"), `deb [trusted=yes] file:${scratch}/pool ./\n`);
   return [
@@ -170,7 +180,12 @@ async function readExemptions({ root, index }: LauncherHost): Promise<(path: str
 }
 
 async function listUnsatisfied(host: LauncherHost, offered: readonly Offered[]): Promise<readonly Offered[]> {
-  const none = ["Dir::Cache::pkgcache=", "Dir::Cache::srcpkgcache=", "Dir::Etc::SourceList=/dev/null", "Dir::Etc::SourceParts=/dev/null"];
+  const none = [
+    "Dir::Cache::pkgcache=",
+    "Dir::Cache::srcpkgcache=",
+    "Dir::Etc::SourceList=/dev/null",
+    "Dir::Etc::SourceParts=/dev/null",
+  ];
   const { stdout } = await host.run(["apt-get", "--simulate", ...none.flatMap((setting) => ["-o", setting]), "check"]);
   return offered.filter(({ name }) => stdout.includes(`\n ${name} : `));
 }

@@ -47,7 +47,11 @@ export async function refuseLockout(host: LauncherHost, trial: LauncherHost, com
     after.push(await observeAccess(trial, user, coming));
   }
   const refuse = (loss: string): never => {
-    throw new LauncherFault("component", `the new settings would lock ${loss}`, "correct them in the spec; they were not applied");
+    throw new LauncherFault(
+      "component",
+      `the new settings would lock ${loss}`,
+      "correct them in the spec; they were not applied",
+    );
   };
   const [had, has] = [before, after].map((all) => all.find(({ name }) => name === operator));
   if (had?.hasSsh === true && has?.hasSsh !== true) refuse(`${operator} out of ssh`);
@@ -69,6 +73,7 @@ async function observeAccess(host: LauncherHost, user: User, coming: ComingFiles
   const isAllowed = (await host.run(["sudo", "--list", `--other-user=${name}`, "/bin/sh"])).code === 0;
   // The user of a cloud image has no password, so a rule that asks for one is worth nothing.
   const asUser = ["setpriv", `--reuid=${uid}`, `--regid=${gid}`, "--init-groups"] as const;
-  const becomesRoot = isAllowed && (hasPassword || (await host.run([...asUser, "sudo", "-n", "-k", "/bin/sh", "-c", ":"])).code === 0);
+  const becomesRoot =
+    isAllowed && (hasPassword || (await host.run([...asUser, "sudo", "-n", "-k", "/bin/sh", "-c", ":"])).code === 0);
   return { name, hasSsh, hasPassword, becomesRoot };
 }

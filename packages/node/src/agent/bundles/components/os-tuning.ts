@@ -27,7 +27,8 @@ export const planOsTuning: Planner = async (component, host) => {
 };
 
 /** sysctl.d(5): if the first separator is a dot, dots and slashes change places. */
-const sysctlPath = (key: string): string => (/^\w+\//.test(key) ? key : key.replaceAll(/[./]/g, (sign) => (sign === "." ? "/" : ".")));
+const sysctlPath = (key: string): string =>
+  /^\w+\//.test(key) ? key : key.replaceAll(/[./]/g, (sign) => (sign === "." ? "/" : "."));
 
 async function planModule(host: LauncherHost, name: string): Promise<readonly Step[]> {
   if (existsSync(join(host.root, "sys/module", name.replaceAll("-", "_")))) return [];
@@ -51,7 +52,11 @@ async function planValue(host: LauncherHost, name: string, pattern: string, valu
     for (const { path, text } of found) {
       await change.undo(["sh", "-c", 'printf "%s\\n" "$1" >"$2"', "sh", text, path]);
       await writeFile(path, `${value}\n`).catch((error: unknown) => {
-        throw new LauncherFault("component", `the kernel refuses ${value} for ${name}: ${errnoOf(error)}`, "correct it in the spec");
+        throw new LauncherFault(
+          "component",
+          `the kernel refuses ${value} for ${name}: ${errnoOf(error)}`,
+          "correct it in the spec",
+        );
       });
     }
   };

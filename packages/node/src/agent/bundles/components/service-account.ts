@@ -1,6 +1,14 @@
 /** The component `service_account`. It adds and corrects, and never deletes a user or takes one out of a group. */
 import { serviceAccountSettings, type Account } from "@aether/core/internal/bundles/components/service-account";
-import { isPerson, listGroupsOf, readGroups, readPasswordState, readUsers, refusesLogin, type User } from "../launcher/accounts.ts";
+import {
+  isPerson,
+  listGroupsOf,
+  readGroups,
+  readPasswordState,
+  readUsers,
+  refusesLogin,
+  type User,
+} from "../launcher/accounts.ts";
 import type { LauncherHost, Planner, Step, Words } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { runChecked } from "../launcher/host.ts";
@@ -28,7 +36,8 @@ export const planServiceAccount: Planner = async (component, host) => {
   ];
 };
 
-const run = async (host: LauncherHost, words: Words, input = ""): Promise<void> => void (await runChecked(host, words, { input }));
+const run = async (host: LauncherHost, words: Words, input = ""): Promise<void> =>
+  void (await runChecked(host, words, { input }));
 
 const userAddWords = ({ name, login = false, home, shell, groups = [] }: Account, hasGroup: boolean): Words => [
   "useradd",
@@ -59,7 +68,9 @@ async function planCorrections(host: LauncherHost, account: Account, user: User 
   }
   const member = await listGroupsOf(host.root, user);
   for (const group of (account.groups ?? []).filter((one) => !member.includes(one)))
-    steps.push(correct(`${name} is not in the group ${group}: add it`, ["gpasswd", "-a", name, group], ["gpasswd", "-d", name, group]));
+    steps.push(
+      correct(`${name} is not in the group ${group}: add it`, ["gpasswd", "-a", name, group], ["gpasswd", "-d", name, group]),
+    );
   if ((account.login === true || account.home === user.home) && (await host.inspect(user.home)) === null) {
     const make: Words = ["install", "-d", "-m", "0750", "-o", `${user.uid}`, "-g", `${user.gid}`, user.home];
     steps.push(correct(`${user.home} is missing: make it`, make, ["rmdir", "--ignore-fail-on-non-empty", user.home]));

@@ -21,12 +21,18 @@ export const planSsh: Planner = async (component, host) => {
   const settings = readSettings(sshSettings, component);
   const present = await askSshd(host, anyUser);
   const text = render(settings, typeof present === "string" ? [] : valuesOf(present, "authorizedkeysfile"));
-  const keys = Object.entries(settings.users).map(([user, { authorized_keys: lines = [] }]) => [user, withHeader(lines)] as const);
+  const keys = Object.entries(settings.users).map(
+    ([user, { authorized_keys: lines = [] }]) => [user, withHeader(lines)] as const,
+  );
   const stale = (await listFolder(join(host.root, keysFolder))).map((user) => [user, ""] as const);
   const files = new Map([...stale, ...keys].map(([user, lines]) => [`${keysFolder}/${user}`, lines]));
   // Keys come before the settings that may make them the only way in, and go after those that end that.
   const entries = [...files.entries()];
-  const ordered = [...entries.filter(([, lines]) => lines !== ""), [configurationPath, text] as const, ...entries.filter(([, lines]) => lines === "")];
+  const ordered = [
+    ...entries.filter(([, lines]) => lines !== ""),
+    [configurationPath, text] as const,
+    ...entries.filter(([, lines]) => lines === ""),
+  ];
   const writes = await planEach(ordered, ([path, content]) => planText(host, path, content));
   if (writes.length === 0) return planEffect(host, text);
   const apply = async (change: HostChange): Promise<void> => {
@@ -55,7 +61,8 @@ function render({ users, drop_ins: dropIns }: SshSettings, hostKeyFiles: readonl
 }
 
 /** What precedes the first Match, then each Match block. */
-const splitBlocks = (text: string): readonly string[] => `\n${text}`.split(/\n(?=[ \t]*match[\s=])/i).map((block) => block.trim());
+const splitBlocks = (text: string): readonly string[] =>
+  `\n${text}`.split(/\n(?=[ \t]*match[\s=])/i).map((block) => block.trim());
 
 async function guard(host: LauncherHost, text: string, keys: ComingFiles): Promise<void> {
   await makeRunFolder(host);
@@ -72,7 +79,8 @@ async function guard(host: LauncherHost, text: string, keys: ComingFiles): Promi
 }
 
 /** `sshd -T` needs it, and systemd removes it when sshd stops. */
-const makeRunFolder = (host: LauncherHost): Promise<unknown> => mkdir(join(host.root, "run/sshd"), { recursive: true, mode: 0o755 });
+const makeRunFolder = (host: LauncherHost): Promise<unknown> =>
+  mkdir(join(host.root, "run/sshd"), { recursive: true, mode: 0o755 });
 
 /** sshd reloads by starting anew after the signal, and ends if it then cannot listen. */
 async function reload(host: LauncherHost): Promise<void> {
@@ -90,9 +98,12 @@ async function planEffect(host: LauncherHost, text: string): Promise<readonly St
     const users = at === 0 ? [anyUser] : (/^match[ \t]+user[ \t]+([\w,.-]+)[ \t]*(?:\n|$)/i.exec(block)?.[1]?.split(",") ?? []);
     for (const user of users) {
       const [all, own] = [await askSshd(host, user), await askSshd(host, user, configurationPath)];
-      if (typeof all === "string") return [{ text: `sshd cannot read its settings (${all})`, apply: async () => void (await makeRunFolder(host)) }];
+      if (typeof all === "string")
+        return [{ text: `sshd cannot read its settings (${all})`, apply: async () => void (await makeRunFolder(host)) }];
       const wanted = typeof own === "string" ? [] : own.filter((line) => keywords.includes(line.split(" ")[0] ?? ""));
-      overridden.push(...wanted.filter((line) => !all.includes(line)).map((line) => `"${line}"${at === 0 ? "" : ` for ${user}`}`));
+      overridden.push(
+        ...wanted.filter((line) => !all.includes(line)).map((line) => `"${line}"${at === 0 ? "" : ` for ${user}`}`),
+      );
     }
   }
   if (overridden.length === 0) return [];

@@ -13,7 +13,11 @@ export type SshdSettings = readonly string[];
 export const anyUser = "-";
 
 /** A text says why sshd cannot tell. The connection comes from the address of the operator's session, if that is known. */
-export async function askSshd(host: Pick<LauncherHost, "run">, user: string, file = "/etc/ssh/sshd_config"): Promise<SshdSettings | string> {
+export async function askSshd(
+  host: Pick<LauncherHost, "run">,
+  user: string,
+  file = "/etc/ssh/sshd_config",
+): Promise<SshdSettings | string> {
   const [address = "192.0.2.1", , local = "192.0.2.2", port = "22"] = process.env["SSH_CONNECTION"]?.split(" ") ?? [];
   const words = ["-f", file, "-C", `user=${user},host=${address},addr=${address},laddr=${local},lport=${port}`];
   const tested = await host.run(["sshd", "-T", ...words]);
@@ -59,7 +63,10 @@ export async function canLogIn(root: string, user: User, settings: SshdSettings,
 async function hasKeys(root: string, user: User, settings: SshdSettings, coming: ComingFiles): Promise<boolean> {
   const tokens: Readonly<Record<string, string>> = { "%h": user.home, "%u": user.name, "%U": `${user.uid}`, "%%": "%" };
   for (const written of valuesOf(settings, "authorizedkeysfile")) {
-    const path = resolve(user.home, written.replaceAll(/%./g, (token) => tokens[token] ?? token));
+    const path = resolve(
+      user.home,
+      written.replaceAll(/%./g, (token) => tokens[token] ?? token),
+    );
     const bytes = coming.get(path)?.length ?? (await stat(join(root, path)).catch(() => null))?.size ?? 0;
     if (bytes > 0) return true;
   }

@@ -24,7 +24,11 @@ async function guard(host: LauncherHost, text: string): Promise<void> {
   const isHostValid = (await host.run(["visudo", "--check"])).code === 0;
   const { code, stderr } = await trial.run(["visudo", "--check", ...(isHostValid || text === "" ? [] : [`--file=${path}`])]);
   if (code !== 0 && (isHostValid || text !== ""))
-    throw new LauncherFault("component", `visudo refuses the new rules: ${lastLines(stderr)}`, "correct them; they were not applied");
+    throw new LauncherFault(
+      "component",
+      `visudo refuses the new rules: ${lastLines(stderr)}`,
+      "correct them; they were not applied",
+    );
   await refuseLockout(host, trial);
 }
 

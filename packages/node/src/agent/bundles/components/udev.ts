@@ -14,7 +14,9 @@ const trigger: Words = ["udevadm", "trigger", "--action=change"];
 
 export const planUdev: Planner = async (component, host, previous) => {
   const { rules } = readSettings(udevSettings, component);
-  const dropped = Object.keys(previous === undefined ? {} : readSettings(udevSettings, previous).rules).filter((name) => !(name in rules));
+  const dropped = Object.keys(previous === undefined ? {} : readSettings(udevSettings, previous).rules).filter(
+    (name) => !(name in rules),
+  );
   const writes = [
     ...(await planEach(Object.entries(rules), ([name, text]) => planFile(host, pathOf(name), text))),
     ...(await planEach(dropped, (name) => planRemoval(host, pathOf(name)))),
@@ -34,7 +36,8 @@ export const planUdev: Planner = async (component, host, previous) => {
 /** udev skips a wrong line and goes on. `udevadm test` reads the rules as it does, and tells; /dev/null is a device of every host. */
 async function refuseFaults(host: LauncherHost, name: string): Promise<void> {
   const { stderr } = await host.run(["udevadm", "test", "--action=change", "/sys/devices/virtual/mem/null"]);
-  const isFault = (line: string): boolean => line.includes(`${join("rules.d", name)}:`) && /invalid|unknown (?:user|group)/i.test(line);
+  const isFault = (line: string): boolean =>
+    line.includes(`${join("rules.d", name)}:`) && /invalid|unknown (?:user|group)/i.test(line);
   const faults = stderr.split("\n").filter(isFault);
   if (faults.length > 0) throw new LauncherFault("component", lastLines(faults.join("\n")), "correct the rule in the spec");
 }

@@ -64,4 +64,6 @@ export function withHeader(lines: readonly string[]): string {
 }
 
 export const inNameOrder = (texts: Readonly<Record<string, string>>): readonly string[] =>
-  Object.keys(texts).toSorted().flatMap((name) => texts[name] ?? []);
+  Object.keys(texts)
+    .toSorted()
+    .flatMap((name) => texts[name] ?? []);
