@@ -48,6 +48,8 @@ export const tools: readonly Tool[] = [
   { for: "backups by SFTP", bare: ["libwrap0"], unpack: ["openssh-server"], folder: "aether-sshd", path: ["usr/sbin"] },
   { for: "backups to S3", conda: "rclone", folder: "aether-rclone", path: ["bin"] },
   { for: "image tags and containers", unpack: ["docker-registry"], folder: "aether-registry", path: ["usr/bin"] },
+  { for: "images of role bundles", unpack: ["docker.io", "containerd"], folder: "aether-docker" },
+  { for: "charts and wheels of role bundles", bare: ["python3-pip"], conda: "kubernetes-helm", folder: "aether-helm" },
   {
     for: "ports between containers' networks",
     unpack: ["netavark", "iptables", "libip4tc2", "libip6tc2", "libxtables12", "libnetfilter-conntrack3", "libnfnetlink0"],

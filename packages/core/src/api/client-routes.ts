@@ -341,6 +341,11 @@ export const clientRoutes = {
     resume: "POST /v1/operations/{id}/resume",
     cancel: "POST /v1/operations/{id}/cancel",
   },
+  rke2: {
+    list: "GET /v1/rke2-clusters",
+    set: "PUT /v1/rke2-clusters/{name}",
+    remove: "DELETE /v1/rke2-clusters/{name}",
+  },
   roleBundles: {
     list: "GET /v1/role-bundles",
     get: "GET /v1/role-bundles/{reference}",
@@ -497,6 +502,7 @@ export interface DeclaredGroups {
   migrations: typeof import("../maintenance/migration/routes.ts").migrationRoutes;
   nodeRoles: typeof import("../bundles/node-role/routes.ts").nodeRoleRoutes;
   operations: typeof import("../maintenance/operation/routes.ts").operationRoutes;
+  rke2: typeof import("../bundles/rke2/routes.ts").rke2Routes;
   roleBundles: typeof import("../bundles/catalogue/routes.ts").catalogueRoutes;
   rollouts: typeof import("../maintenance/rollout/routes.ts").rolloutRoutes;
   signatures: typeof import("../identity/signature/routes.ts").signatureRoutes;

@@ -15,6 +15,7 @@ import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import type { StagedBlobs } from "../archive/staged-blobs.ts";
+import { addOnrampAccounts } from "../gather/aether-ops.ts";
 import { gatherDebs } from "../gather/debs.ts";
 import { gatherFiles } from "../gather/files.ts";
 import type { GatherContext, Gatherer, PlacedFile, SbomEntry } from "../gather/gatherer.ts";
@@ -41,7 +42,7 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
     needDebs: (names, from = []) => void [debs.push(...names), sources.push(...from)],
     addToSbom: (entry) => void sbom.push(entry),
   };
-  const spec = await mergeTemplates(role.spec, shared);
+  const spec = addOnrampAccounts(await mergeTemplates(role.spec, shared));
   const last: readonly [ComponentKind, Gatherer][] = [
     ["files", (_, context) => gatherFiles(spec, placed, context)],
     ["debs", (_, context) => gatherDebs(spec, { names: debs, sources }, context)],

@@ -53,7 +53,7 @@ export async function mergeTemplates(spec: RoleSpec, { locate }: Pick<GatherCont
         `the template ${printable(path)} has no place on a host`,
         `use the section files, or one of ${Object.keys(mergers).join(", ")}`,
       );
-    const text = render(path, await readLines(path, { what: "the template" }), "aether");
+    const text = render(path, await readLines(path, { what: "the template" }), spec.aether_ops?.onramp_user ?? "aether");
     Object.assign(merged, merge(merged, { path, name: basename(entry, ".tmpl"), text }));
   }
   return merged;

@@ -23,15 +23,26 @@ const byDigest = "or name the image by its digest, as REPOSITORY@sha256:…, whi
  * "host/repository:tag" → "host/repository@sha256:…". An image for several platforms is pinned to its index, from which each node takes
  * its own. A name with a digest is only completed. Throws a Failure.
  */
-export async function pinImage(
-  name: string,
-  env: NodeJS.ProcessEnv = process.env,
-  signal: AbortSignal = new AbortController().signal,
-): Promise<string> {
+export async function pinImage(name: string, env: NodeJS.ProcessEnv = process.env, signal?: AbortSignal): Promise<string> {
   const image = parseReference(name);
+  return `${image.host}/${image.repository}@${image.digest ?? (await withRegistry(image, (registry) => registry.digest(env), signal))}`;
+}
+
+/** The URL below which an image's parts are, as `manifests/DIGEST` and `blobs/DIGEST`. Only a registry on this computer is asked. */
+export const findRepository = (image: ImageReference): Promise<string> => withRegistry(image, (registry) => registry.locate());
+
+/** The headers for a request below that URL. A token in them may last only minutes. Throws a Failure. */
+export const authorizePull = (image: ImageReference, env: NodeJS.ProcessEnv): Promise<Readonly<Record<string, string>>> =>
+  withRegistry(image, (registry) => registry.headers(env));
+
+async function withRegistry<T>(
+  image: ImageReference,
+  use: (registry: Registry) => Promise<T>,
+  signal = new AbortController().signal,
+): Promise<T> {
   const transport = makeHttpTransport(limits);
   try {
-    return `${image.host}/${image.repository}@${image.digest ?? (await new Registry(image, transport, signal).digest(env))}`;
+    return await use(new Registry(image, transport, signal));
   } finally {
     await transport.close();
   }
@@ -48,17 +59,23 @@ class Registry {
     this.#transport = transport;
     this.#signal = signal;
     const host = image.host === dockerHub ? `registry-1.${dockerHub}` : image.host;
-    this.#manifest = new URL(`https://${host}/v2/${image.repository}/manifests/${image.tag}`);
+    this.#manifest = new URL(`https://${host}/v2/${image.repository}/manifests/${image.digest ?? image.tag}`);
+  }
+
+  async locate(): Promise<string> {
+    if (isLoopback(this.#manifest)) await this.#sendFirst().catch(() => undefined);
+    return new URL("..", this.#manifest).href.slice(0, -1);
+  }
+
+  async headers(env: NodeJS.ProcessEnv): Promise<Readonly<Record<string, string>>> {
+    const first = await this.#sendFirst();
+    const authorization = first.status === 401 ? await this.#authorization(first, await findLogin(this.#image, env)) : undefined;
+    return { accept, ...(authorization !== undefined && { authorization }) };
   }
 
   /** By HEAD if the registry tells it that way: Docker Hub counts a GET of a manifest as a pull. */
   async digest(env: NodeJS.ProcessEnv): Promise<string> {
-    // Only a registry on this computer may be tried again without TLS.
-    const first = await this.#send("HEAD", this.#manifest).catch((error: unknown) => {
-      if (!isLoopback(this.#manifest)) throw error;
-      this.#manifest.protocol = "http:";
-      return this.#send("HEAD", this.#manifest);
-    });
+    const first = await this.#sendFirst();
     let login: Login | null = null;
     let authorization: string | undefined;
     // The first 401 is answered with a login, and the request is sent again. Any other answer is returned as it is.
@@ -76,6 +93,15 @@ class Registry {
     if ((parseJson(answer) as { schemaVersion?: unknown } | null)?.schemaVersion !== 2)
       throw this.#failure("the answer is not an image's manifest", "check that the host is a container registry");
     return `sha256:${createHash("sha256").update(answer.body).digest("hex")}`;
+  }
+
+  /** Only a registry on this computer may be tried again without TLS. */
+  #sendFirst(): Promise<HttpResponse> {
+    return this.#send("HEAD", this.#manifest).catch((error: unknown) => {
+      if (!isLoopback(this.#manifest)) throw error;
+      this.#manifest.protocol = "http:";
+      return this.#send("HEAD", this.#manifest);
+    });
   }
 
   /** Answers a Basic challenge with the login, and a Bearer challenge with a token from the service that it names. */

@@ -49,6 +49,7 @@ export const componentKinds = [
   "images",
   "charts",
   "files",
+  "aether_ops",
   "aether",
   "depot",
 ] as const;

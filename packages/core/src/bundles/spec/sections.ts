@@ -11,6 +11,8 @@ import { roleName, roleVersion } from "../format/parse-index.ts";
 import { line, optional, whole, type RecordOf } from "../format/shape.ts";
 import { aptSources, debs, distribution } from "./apt.ts";
 import { files } from "./files.ts";
+import { docker, helm, helmCharts, images, rke2 } from "./containers.ts";
+import { aetherOps, onramp, wheelhouse } from "./onramp.ts";
 
 export const specSections = {
   schema_version: whole(1, 2),
@@ -31,6 +33,14 @@ export const specSections = {
   aether: optional(aetherSection),
   depot: optional(depotSection),
   templates_dir: optional(line),
+  wheelhouse: optional(wheelhouse),
+  docker: optional(docker),
+  helm: optional(helm),
+  rke2: optional(rke2),
+  images: optional(images),
+  helm_charts: optional(helmCharts, []),
+  onramp: optional(onramp),
+  aether_ops: optional(aetherOps),
 };
 
 /** With the keys as they are written. */

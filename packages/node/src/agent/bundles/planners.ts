@@ -8,6 +8,13 @@ import { planSsh } from "./components/ssh.ts";
 import { planSudoers } from "./components/sudoers.ts";
 import { planUdev } from "./components/udev.ts";
 import type { Planners } from "./launcher/converge.ts";
+import { planWheelhouse } from "./components/wheelhouse.ts";
+import { planDocker } from "./components/docker.ts";
+import { planHelm } from "./components/helm.ts";
+import { planRke2 } from "./components/rke2.ts";
+import { planImages } from "./components/images.ts";
+import { planCharts } from "./components/charts.ts";
+import { planAetherOps } from "./components/aether-ops.ts";
 
 /** One line for each kind of component. */
 export const planners: Planners = {
@@ -20,4 +27,11 @@ export const planners: Planners = {
   files: planFiles,
   aether: planAether,
   depot: planDepot,
+  wheelhouse: planWheelhouse,
+  docker: planDocker,
+  helm: planHelm,
+  rke2: planRke2,
+  images: planImages,
+  charts: planCharts,
+  aether_ops: planAetherOps,
 };

@@ -7,6 +7,7 @@ export const inputKinds: Readonly<Record<string, "plain" | "secret">> = {
   "rke2-mode": "plain",
   "rke2-server": "plain",
   "rke2-token": "secret",
+  "rke2-agent-token": "secret",
   "onramp-password": "secret",
   "join-token": "secret",
   "join-address": "plain",

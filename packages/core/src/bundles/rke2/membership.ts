@@ -1,0 +1,58 @@
+/** Which node gets which part in which RKE2 cluster. Roles and labels come from operators, so no node can choose its own part. */
+import { agents, type AgentRow } from "../../cluster/agent/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { roleBundles } from "../catalogue/state.ts";
+import { nodeRoles, roleOf } from "../node-role/state.ts";
+import { Rke2FirstServerChosen, Rke2NodeAdmitted, Rke2NodeDismissed, type Rke2Node, type Rke2Selection } from "./events.ts";
+import { rke2Clusters, rke2Nodes } from "./state.ts";
+
+/** RKE2's servers take new nodes at this port. */
+const supervisorPort = 9345;
+
+/** The events that give a node the part that it should have. None when it has it. */
+export function reconcileMembership(world: World, node: string): readonly DomainEvent[] {
+  const [row, wanted] = [world.get(rke2Nodes, node)?.row, wantedMembership(world, node)];
+  if (wanted === undefined) return row === undefined ? [] : [Rke2NodeDismissed.of(node, {})];
+  const isChosenNow = wanted.mode !== "agent" && world.get(rke2Clusters, wanted.cluster)?.row.first === null;
+  return [
+    ...(isChosenNow ? [Rke2FirstServerChosen.of(wanted.cluster, { first: { node, key: wanted.key } })] : []),
+    ...(isSameJson(row, wanted) ? [] : [Rke2NodeAdmitted.of(node, { node: wanted })]),
+  ];
+}
+
+export const hasLabels = ({ labels }: Rke2Selection, { profile }: AgentRow): boolean =>
+  Object.entries(labels).every(([key, value]) => profile.labels[key] === value);
+
+function wantedMembership(world: World, node: string): Rke2Node | undefined {
+  const [agent, role] = [world.get(agents, node)?.row, roleOf(world, node)];
+  if (agent === undefined || agent.key === null || role === undefined) return undefined;
+  const found = world.by(rke2Clusters, "role", role).find(({ row }) => hasLabels(row.selection, agent));
+  if (found === undefined) return undefined;
+  const [{ id: cluster, row: declared }, key] = [found, agent.key];
+  const server = registrationUrl(world, cluster, declared.selection, node);
+  if (role !== declared.selection.serverRole) return { cluster, mode: "agent", server, key, serves: null };
+  // Once another server runs, the first one joins like any other: with a wiped disk it must not start a second cluster.
+  const isFirst = (declared.first === null || declared.first.key === key) && server === null;
+  return { cluster, mode: isFirst ? "first-server" : "server", server, key, serves: servingUrl(world, node, agent) };
+}
+
+/** Null until another node is an installed server. A node keeps its server while that one stays, so that its files do not change. */
+function registrationUrl(world: World, cluster: string, { url }: Rke2Selection, node: string): string | null {
+  const others = world.by(rke2Nodes, "serving", cluster).flatMap(({ id, row }) => (id === node ? [] : (row.serves ?? [])));
+  if (others.length === 0) return null;
+  const before = world.get(rke2Nodes, node)?.row.server;
+  return url ?? others.find((other) => other === before) ?? others.toSorted()[0] ?? null;
+}
+
+function servingUrl(world: World, node: string, agent: AgentRow): string | null {
+  const [role, row] = [world.get(nodeRoles, node)?.row, world.get(rke2Nodes, node)?.row];
+  const installed = role?.incarnation === agent.incarnation ? role.report?.installed?.id : undefined;
+  const hasRke2 = installed !== undefined && world.get(roleBundles, installed)?.row.components.includes("rke2") === true;
+  // A server goes on serving when its role bundle leaves the catalogue.
+  const hasServed = row !== undefined && row.serves !== null && row.key === agent.key;
+  const host = agent.report?.state.host ?? agent.address;
+  if (!(hasRke2 || hasServed) || host === null) return null;
+  return `https://${host.includes(":") ? `[${host}]` : host}:${supervisorPort}`;
+}

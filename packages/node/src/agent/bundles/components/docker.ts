@@ -1,0 +1,49 @@
+/** The component `docker`: the daemon's configuration, its unit, and who may use it. */
+import { dockerSettings } from "@aether/core/internal/bundles/components/docker";
+import { readGroups } from "../launcher/accounts.ts";
+import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
+import { runChecked } from "../launcher/host.ts";
+import { planFile, planRemoval, readSettings } from "../launcher/steps.ts";
+import { planUnit } from "./units.ts";
+
+const daemonFile = "/etc/docker/daemon.json";
+
+export const planDocker: Planner = async (component, host, previous) => {
+  const { daemon, users } = readSettings(dockerSettings, component);
+  const before = previous === undefined ? { daemon: {}, users: [] } : readSettings(dockerSettings, previous);
+  // A role that configures nothing leaves the operator's own file alone.
+  const configure =
+    Object.keys(daemon).length > 0
+      ? await planFile(host, daemonFile, `${JSON.stringify(daemon, null, 2)}\n`)
+      : Object.keys(before.daemon).length > 0
+        ? await planRemoval(host, daemonFile)
+        : [];
+  const start = await planUnit(host, "docker.service", configure.length > 0);
+  const members = (await readGroups(host.root)).find(({ name }) => name === "docker")?.members ?? [];
+  return [
+    ...configure,
+    ...(start.length > 0 ? start : await planAnswer(host)),
+    ...users.filter((user) => !members.includes(user)).map((user) => changeGroup(host, user, true)),
+    ...before.users
+      .filter((user) => members.includes(user) && !users.includes(user))
+      .map((user) => changeGroup(host, user, false)),
+  ];
+};
+
+/** An active unit is no proof: its socket may be gone, or the daemon may hang. */
+async function planAnswer(host: LauncherHost): Promise<readonly Step[]> {
+  const { code } = await host.run(["docker", "version", "--format", "{{.Server.Version}}"]);
+  const apply = async (): Promise<void> =>
+    void (await runChecked(host, ["systemctl", "restart", "docker.socket", "docker.service"]));
+  return code === 0 ? [] : [{ text: "Docker does not answer: restart it", apply }];
+}
+
+const changeGroup = (host: LauncherHost, user: string, isWanted: boolean): Step => ({
+  text: isWanted
+    ? `${user} is not in the group docker: add it`
+    : `${user} may no longer use Docker: take it out of the group docker`,
+  async apply(change) {
+    await change.undo(["gpasswd", isWanted ? "--delete" : "--add", user, "docker"]);
+    await runChecked(host, ["gpasswd", isWanted ? "--add" : "--delete", user, "docker"]);
+  },
+});

@@ -1,0 +1,40 @@
+/** A folder that holds exactly the bundle's files. Helm and pip read all that is in theirs, so one file too many is drift too. */
+import { readdir } from "node:fs/promises";
+import { join, relative } from "node:path";
+import { ifMissing } from "@aether/cloud/internal/local/durable-file";
+import type { BundleFile } from "@aether/core/internal/bundles/format/role-index";
+import type { LauncherHost, Step } from "../launcher/component.ts";
+import { listSome, planFile } from "../launcher/steps.ts";
+
+export interface FolderFile {
+  /** Relative to the folder. */
+  readonly path: string;
+  readonly file: BundleFile;
+  readonly mode?: number;
+}
+
+/** One step for the whole folder, or none: each step is an event in the cluster's log. */
+export async function planFolder(host: LauncherHost, folder: string, files: readonly FolderFile[]): Promise<readonly Step[]> {
+  const [top, wanted] = [join(host.root, folder), new Set(files.map(({ path }) => path))];
+  const found = await readdir(top, { recursive: true, withFileTypes: true }).catch(ifMissing([]));
+  const surplus = found
+    .flatMap((entry) => (entry.isDirectory() ? [] : relative(top, join(entry.parentPath, entry.name))))
+    .filter((path) => !wanted.has(path))
+    .toSorted();
+  const writes = new Map<string, Step>();
+  for (const { path, file, ...options } of files)
+    for (const step of await planFile(host, `${folder}/${path}`, file, options)) writes.set(path, step);
+  const acts = [
+    ...(writes.size > 0 ? [`write ${listSome([...writes.keys()], 3)}`] : []),
+    ...(surplus.length > 0 ? [`remove ${listSome(surplus, 3)}`] : []),
+  ];
+  const apply: Step["apply"] = async (change) => {
+    for (const path of surplus) await change.remove(`${folder}/${path}`);
+    for (const step of writes.values()) await step.apply(change);
+  };
+  return acts.length === 0 ? [] : [{ text: `${folder} is not as the bundle says: ${acts.join("; ")}`, apply }];
+}
+
+/** The files whose names begin with `prefix`, by the rest of their names. */
+export const filesBelow = (files: readonly BundleFile[], prefix: string): readonly FolderFile[] =>
+  files.flatMap((file) => (file.name.startsWith(prefix) ? { path: file.name.slice(prefix.length), file } : []));
