@@ -12,7 +12,7 @@ export interface SpecFile extends Role {
   readonly path: string;
 }
 
-const hint = "the keys are in docs/reference/role-bundle-spec.md, and examples in examples/roles";
+const hint = "the keys are in docs/reference/role-bundle-spec.md, and examples in docs/examples/roles";
 
 /** `given`: a spec, or a folder whose *.yaml and *.yml are specs. */
 export async function readSpecFiles(given: string): Promise<readonly SpecFile[]> {

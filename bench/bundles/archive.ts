@@ -1,0 +1,67 @@
+/** A large role bundle is built, verified and staged, in turn with tar, zstd and sha256sum by hand. Both sides sync what they write. */
+import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { say, type Stage } from "../stage.ts";
+import type { ArchiveFigures, Phases } from "./tables.ts";
+
+const aether = join(import.meta.dirname, "../../packages/cli/dist/aether.js");
+const files = 12;
+
+const byHand: Phases<string> = {
+  build: "tar -cf - data | zstd -q > out/role.tar.zst; sha256sum out/role.tar.zst > out/sum; sync out/*",
+  verify: "sha256sum --quiet -c out/sum",
+  stage: "zstd -dc out/role.tar.zst | tar -xf - -C out; sync out/data/*",
+};
+
+const ours: Phases<string> = {
+  build: `"$NODE" "$AETHER" bundle build --spec big.yaml --key key --to out`,
+  verify: `"$NODE" "$AETHER" bundle verify out/big-1.role --signers signers`,
+  stage: `"$NODE" "$STAGE" out/big-1.role signers out/host`,
+};
+
+export async function measureArchive({ options: { quick } }: Stage): Promise<ArchiveFigures> {
+  const [folder, fileMiB, rounds] = [mkdtempSync(join(tmpdir(), "aether-bench-role-")), quick ? 16 : 256, quick ? 1 : 3];
+  const env = { ...process.env, XDG_CACHE_HOME: folder, NODE: process.execPath, AETHER: aether, STAGE: join(import.meta.dirname, "stage.ts") };
+  const time = async (script: string) => {
+    await promisify(execFile)("/usr/bin/time", ["-f", "%e %U %S %M", "-o", "took", "sh", "-ec", script], { cwd: folder, env });
+    const [seconds = NaN, user = NaN, system = NaN, kiB = NaN] = readFileSync(join(folder, "took"), "utf8").split(" ").map(Number);
+    return { seconds, cpuSeconds: user + system, peakMiB: kiB / 1_024 };
+  };
+  const run = async ({ build, verify, stage }: Phases<string>) => {
+    await time("rm -rf out; mkdir out; sync");
+    return { build: await time(build), verify: await time(verify), stage: await time(stage) };
+  };
+  try {
+    const architecture = process.arch === "x64" ? "amd64" : process.arch;
+    const head = `schema_version: 2\nbundle_version: 1\ndebian: {suites: [bookworm], architectures: [${architecture}]}\n`;
+    writeFileSync(join(folder, "big.yaml"), head);
+    // The first build of an installation packs its launcher, which later builds find in the cache.
+    await time(`ssh-keygen -q -t ed25519 -N '' -f key; echo "bench $(cat key.pub)" > signers; ${ours.build}`);
+    writeFileSync(join(folder, "big.yaml"), `${head}files: [{path: /opt/data, source: data}]\n`);
+    writeData(join(folder, "data"), fileMiB);
+    const figures: ArchiveFigures = { dataMiB: files * fileMiB, ours: [], byHand: [] };
+    for (let round = 1; round <= rounds; round++) {
+      say(`round ${round} of ${rounds}`);
+      figures.byHand.push(await run(byHand));
+      figures.ours.push(await run(ours));
+    }
+    return figures;
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** Two files of three are as the layers of images, which zstd cannot shrink. The third is a program. */
+function writeData(folder: string, fileMiB: number): void {
+  mkdirSync(folder);
+  const program = readFileSync(process.execPath);
+  for (let file = 0; file < files; file++)
+    for (let mib = 0; mib < fileMiB; mib++) {
+      const start = ((file * 7 + mib) % ((program.length >> 20) - 1)) << 20;
+      appendFileSync(join(folder, `${file}`), file % 3 === 0 ? program.subarray(start, start + (1 << 20)) : randomBytes(1 << 20));
+    }
+}

@@ -1,0 +1,42 @@
+/** The figures of role bundles as markdown, and the goals judged from them. Pure. */
+import { atMost, targetsTable } from "../goals.ts";
+import { fixed, markdown } from "../markdown.ts";
+import { highest, median, sum } from "../statistics.ts";
+
+const phases = ["build", "verify", "stage"] as const;
+export type Phases<A> = Readonly<Record<(typeof phases)[number], A>>;
+
+interface Cost {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  /** The highest resident memory of a process. */
+  readonly peakMiB: number;
+}
+
+export interface ArchiveFigures {
+  readonly dataMiB: number;
+  readonly ours: Phases<Cost>[];
+  readonly byHand: Phases<Cost>[];
+}
+
+export interface BundlesData {
+  readonly archive: ArchiveFigures;
+}
+
+export function bundlesBlock({ archive: { dataMiB, ours, byHand } }: BundlesData): string {
+  const total = (rounds: typeof ours): number => median(rounds.map((round) => sum(phases.map((phase) => round[phase].seconds))));
+  const peakMiB = (phase: keyof Phases<Cost>): number => highest(ours.map((round) => round[phase].peakMiB));
+  const goals = [
+    atMost(`building, verifying and staging ${dataMiB} MiB, beside tar, zstd and sha256sum`, total(ours) / total(byHand), 1.3, "×"),
+    atMost("the memory for that", highest(phases.map(peakMiB)), 200, " MiB"),
+  ];
+  const rows = phases.map((phase) => [
+    phase,
+    ...(["seconds", "cpuSeconds"] as const).flatMap((key) =>
+      [ours, byHand].map((rounds) => fixed(median(rounds.map((round) => round[phase][key])), 1)),
+    ),
+    fixed(peakMiB(phase), 0),
+  ]);
+  const titles = [`median of ${ours.length}`, "Aether, s", "by hand, s", "Aether, CPU s", "by hand, CPU s", "Aether, most MiB"];
+  return [targetsTable(goals), markdown([titles, ...rows])].join("\n\n");
+}
