@@ -32,6 +32,7 @@ import { dashboardBlock } from "./dashboard/tables.ts";
 import { deployBlock } from "./deploy/tables.ts";
 import { scalingBlock } from "./scaling/tables.ts";
 import { telemetryBlock } from "./telemetry/tables.ts";
+import { bundlesBlock } from "./bundles/tables.ts";
 import { migrationBlock } from "./migration/tables.ts";
 import { volumeMigrationBlock } from "./migration/volume-tables.ts";
 import { volumesBlock } from "./volumes/tables.ts";
@@ -57,6 +58,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   volumes: volumesBlock,
   migration: migrationBlock,
   volumecopy: volumeMigrationBlock,
+  bundles: bundlesBlock,
   deploy: deployBlock,
   scaling: scalingBlock,
   dashboard: dashboardBlock,

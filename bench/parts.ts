@@ -3,6 +3,7 @@ import { measureAgents } from "./agents/measure.ts";
 import { measureAuctions } from "./auctions/measure.ts";
 import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
+import { measureArchive } from "./bundles/archive.ts";
 import { measureClouds } from "./clouds.ts";
 import { measureDashboard } from "./dashboard/measure.ts";
 import { measureDeploy } from "./deploy/measure.ts";
@@ -182,6 +183,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.6,
     scene: null,
     measure: measureVolumeMigration,
+  }),
+  part({
+    name: "bundles",
+    about: "a role bundle of 3 GiB beside tar, zstd and sha256sum (needs zstd, GNU time and 12 GiB of disk)",
+    minutes: 7,
+    quickMinutes: 0.5,
+    scene: null,
+    measure: async (stage) => ({ archive: await measureArchive(stage) }),
   }),
   part({
     name: "deploy",

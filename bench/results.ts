@@ -15,6 +15,7 @@ import type { StartupData } from "./startup/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
 import type { ScalingData } from "./scaling/tables.ts";
+import type { BundlesData } from "./bundles/tables.ts";
 import type { MigrationData } from "./migration/tables.ts";
 import type { VolumeMigrationData } from "./migration/volume-tables.ts";
 import type { VolumesData } from "./volumes/tables.ts";
@@ -248,6 +249,7 @@ export interface Results {
   readonly volumes: VolumesData;
   readonly migration: MigrationData;
   readonly volumecopy: VolumeMigrationData;
+  readonly bundles: BundlesData;
   readonly deploy: DeployData;
   readonly scaling: ScalingData;
   readonly dashboard: DashboardData;

@@ -23,6 +23,7 @@ export const tools: readonly Tool[] = [
   { for: "certificates, access files and backups, against other implementations", apt: ["openssl", "curl", "git"] },
   { for: "wrong clocks", apt: ["faketime"] },
   { for: "the Debian package, and rollouts of packages", apt: ["dpkg", "apt"] },
+  { for: "the packages of role bundles", bare: ["gpg", "gpg-agent"] },
   { for: "the scripts that cloud machines boot with", bare: ["shellcheck"] },
   { for: "completions", apt: ["zsh"] },
   { for: "the dashboard and the deploy trial", apt: ["chromium"] },

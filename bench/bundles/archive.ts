@@ -25,10 +25,18 @@ const ours: Phases<string> = {
 
 export async function measureArchive({ options: { quick } }: Stage): Promise<ArchiveFigures> {
   const [folder, fileMiB, rounds] = [mkdtempSync(join(tmpdir(), "aether-bench-role-")), quick ? 16 : 256, quick ? 1 : 3];
-  const env = { ...process.env, XDG_CACHE_HOME: folder, NODE: process.execPath, AETHER: aether, STAGE: join(import.meta.dirname, "stage.ts") };
+  const env = {
+    ...process.env,
+    XDG_CACHE_HOME: folder,
+    NODE: process.execPath,
+    AETHER: aether,
+    STAGE: join(import.meta.dirname, "stage.ts"),
+  };
   const time = async (script: string) => {
     await promisify(execFile)("/usr/bin/time", ["-f", "%e %U %S %M", "-o", "took", "sh", "-ec", script], { cwd: folder, env });
-    const [seconds = NaN, user = NaN, system = NaN, kiB = NaN] = readFileSync(join(folder, "took"), "utf8").split(" ").map(Number);
+    const [seconds = NaN, user = NaN, system = NaN, kiB = NaN] = readFileSync(join(folder, "took"), "utf8")
+      .split(" ")
+      .map(Number);
     return { seconds, cpuSeconds: user + system, peakMiB: kiB / 1_024 };
   };
   const run = async ({ build, verify, stage }: Phases<string>) => {

@@ -27,7 +27,12 @@ export function bundlesBlock({ archive: { dataMiB, ours, byHand } }: BundlesData
   const total = (rounds: typeof ours): number => median(rounds.map((round) => sum(phases.map((phase) => round[phase].seconds))));
   const peakMiB = (phase: keyof Phases<Cost>): number => highest(ours.map((round) => round[phase].peakMiB));
   const goals = [
-    atMost(`building, verifying and staging ${dataMiB} MiB, beside tar, zstd and sha256sum`, total(ours) / total(byHand), 1.3, "×"),
+    atMost(
+      `building, verifying and staging ${dataMiB} MiB, beside tar, zstd and sha256sum`,
+      total(ours) / total(byHand),
+      1.3,
+      "×",
+    ),
     atMost("the memory for that", highest(phases.map(peakMiB)), 200, " MiB"),
   ];
   const rows = phases.map((phase) => [

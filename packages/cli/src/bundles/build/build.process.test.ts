@@ -58,7 +58,9 @@ describe.skipIf(lacksTools)("packages (skipped without apt and gpg)", { timeout:
     const archive = await shop.build("gnb.yaml");
     // This computer has dpkg, which must not count.
     expect(await versionsIn(archive)).toBe("clock=2 dpkg=1 init=2 radio=1");
-    expect((await shop.aether(`bundle inspect ${archive} --sbom`)).out).toContain("pkg:deb/debian/radio@1?arch=all&distro=bookworm");
+    expect((await shop.aether(`bundle inspect ${archive} --sbom`)).out).toContain(
+      "pkg:deb/debian/radio@1?arch=all&distro=bookworm",
+    );
 
     await withBundle(archive, async (source) => {
       for (const file of source.index.components[0]?.files ?? [])
@@ -81,7 +83,11 @@ describe.skipIf(lacksTools)("packages (skipped without apt and gpg)", { timeout:
     const first = readFileSync(await shop.build("gnb.yaml"));
     rmSync(shop.path("main"), { recursive: true });
     expect(readFileSync(await shop.build("gnb.yaml", { lockMode: "locked" })).equals(first)).toBe(true);
-    publish(shop, "main", ["1", "2", "10"].map((version) => control("radio", version)));
+    publish(
+      shop,
+      "main",
+      ["1", "2", "10"].map((version) => control("radio", version)),
+    );
     expect(await versionsIn(await shop.build("gnb.yaml"))).toBe("radio=1");
     expect(await versionsIn(await shop.build("gnb.yaml", { lockMode: "update" }))).toBe("radio=10");
     specWith(shop, '[{name: radio, version: "<<10"}]');
@@ -95,7 +101,8 @@ describe.skipIf(lacksTools)("packages (skipped without apt and gpg)", { timeout:
     const shop = new Workshop();
     publish(shop, "main", [control("radio", "1", "Provides: wireless\n")]);
     publish(shop, "vendor", [control("driver", "1")]);
-    const vendor = (key: string) => `\napt_sources: [{name: v, url: "file://${shop.path("vendor")}", components: [main], keyring: ${key}}]`;
+    const vendor = (key: string) =>
+      `\napt_sources: [{name: v, url: "file://${shop.path("vendor")}", components: [main], keyring: ${key}}]`;
     specWith(shop, `[driver, radio]${vendor("main.asc")}`);
     await expect(shop.build("gnb.yaml")).rejects.toThrow("NO_PUBKEY");
     specWith(shop, `[driver]${vendor("vendor.asc")}`);

@@ -17,14 +17,22 @@ const site = { "gnb.yaml": spec(), "site/run": "#!/bin/sh\n".repeat(40_000), "si
 
 describe("a build", () => {
   it("gives the same bytes in another folder, at another time, under another umask and with other comments", async () => {
-    const [one, other] = [new Workshop(site), new Workshop({ ...site, "gnb.yaml": `# ours\n${spec()}`.replaceAll("\n", "\r\n") })];
+    const [one, other] = [
+      new Workshop(site),
+      new Workshop({ ...site, "gnb.yaml": `# ours\n${spec()}`.replaceAll("\n", "\r\n") }),
+    ];
     chmodSync(one.path("site/run"), 0o755);
     chmodSync(other.path("site/run"), 0o700);
     utimesSync(other.path("site/run"), 1, 1);
     const archive = await one.build("gnb.yaml");
     expect(digestOf(readFileSync(await other.build("gnb.yaml")))).toBe(digestOf(readFileSync(archive)));
     const { settings, files } = await readComponent(archive, "files");
-    expect(settings).toMatchObject({ files: [{ path: "/opt/site/data/noise", mode: 0o644 }, { path: "/opt/site/run", mode: 0o755 }] });
+    expect(settings).toMatchObject({
+      files: [
+        { path: "/opt/site/data/noise", mode: 0o644 },
+        { path: "/opt/site/run", mode: 0o755 },
+      ],
+    });
     expect(files.map(({ zstd }) => zstd !== undefined)).toEqual([false, true]);
     expect(readdirSync(one.path("cache"))).toEqual([]);
   });
@@ -36,7 +44,9 @@ describe("a build", () => {
     await shop.build("gnb.yaml");
     const lock = readFileSync(shop.path("gnb.lock"), "utf8");
     shop.write({ "site/run": "other", "site/new": "", launcher: "newer" });
-    await expect(locked()).rejects.toThrow(/site\/new is new\n.*site\/run has changed\n.*settings of files has changed\n.*launcher/);
+    await expect(locked()).rejects.toThrow(
+      /site\/new is new\n.*site\/run has changed\n.*settings of files has changed\n.*launcher/,
+    );
     expect([existsSync(shop.path("out")), readFileSync(shop.path("gnb.lock"), "utf8")]).toEqual([false, lock]);
     await shop.build("gnb.yaml");
     await expect(locked()).resolves.toBe(shop.path("out/gnb-1.0.role"));
@@ -74,9 +84,13 @@ describe("a built bundle", () => {
     expect(await verify()).toMatchObject({ code: 4, err: expect.stringContaining("is not signed") as string });
     for (const _ of [1, 2]) await shop.aether(`bundle sign ${archive} --key ./ada`);
     expect((await verify()).err).toContain("has 1 of the 2 signatures");
-    execFileSync("sh", ["-c", `tar -xf ${archive} index.json && ssh-keygen -q -Y sign -n aether-bundle -f bob index.json launcher`], {
-      cwd: shop.folder,
-    });
+    execFileSync(
+      "sh",
+      ["-c", `tar -xf ${archive} index.json && ssh-keygen -q -Y sign -n aether-bundle -f bob index.json launcher`],
+      {
+        cwd: shop.folder,
+      },
+    );
     expect((await shop.aether(`bundle sign ${archive} --signature ./launcher.sig`)).code).toBe(4);
     const folder = await withBundle(archive, (source) => writeToFolder(shop.path("depot"), source));
     for (const path of [archive, folder]) await shop.aether(`bundle sign ${path} --signature ./index.json.sig`);
@@ -110,7 +124,10 @@ describe("a built bundle", () => {
     ["./site", 4, "has no index.json"],
     ["./nothing", 3, "there is no file"],
   ])("is not mistaken for %s", async (path, code, why) => {
-    expect(await new Workshop(site).aether(`bundle inspect ${path}`)).toMatchObject({ code, err: expect.stringContaining(why) as string });
+    expect(await new Workshop(site).aether(`bundle inspect ${path}`)).toMatchObject({
+      code,
+      err: expect.stringContaining(why) as string,
+    });
   });
 });
 
@@ -122,7 +139,8 @@ describe("the manual", () => {
 
   it("names every key of a spec", () => {
     const page = readFileSync(join(docs, "reference/role-bundle-spec.md"), "utf8");
-    const listKeys = (fields: Fields = {}): string[] => Object.entries(fields).flatMap(([key, { keys }]) => [key, ...listKeys(keys)]);
+    const listKeys = (fields: Fields = {}): string[] =>
+      Object.entries(fields).flatMap(([key, { keys }]) => [key, ...listKeys(keys)]);
     expect(listKeys(specSections).filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
   });
 });

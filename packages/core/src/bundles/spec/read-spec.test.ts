@@ -20,7 +20,10 @@ describe("a role's spec", () => {
     const target = { os: { id: "debian", codename: "bookworm" }, architecture: "amd64" };
     expect(read(head)).toMatchObject({ name: "gnb", sequence: 1_010_000_000, target, spec: { bundle_version: "1.10" } });
     expect(read(head.replace("1.10", '"2026.05.27.1"')).sequence).toBe(2_026_005_027_001);
-    expect(read(`${head.replace("1.10", "spring")}role: edge\nsequence: 7`, "My Spec")).toMatchObject({ name: "edge", sequence: 7 });
+    expect(read(`${head.replace("1.10", "spring")}role: edge\nsequence: 7`, "My Spec")).toMatchObject({
+      name: "edge",
+      sequence: 7,
+    });
     expect(errorsOf(head.replace("1.10", "spring"), "My Spec").join("\n")).toMatch(/role is missing.*\n.*sequence is missing/);
   });
 

@@ -51,7 +51,9 @@ describe("an archive", () => {
   it("gives back its files, and tar finds the index first", async () => {
     const path = await written();
     expect(await readAll(path)).toEqual(Object.values(files).map((content) => Buffer.from(content)));
-    expect(execFileSync("tar", ["-tf", path]).toString()).toMatch(/^index.json\nsignatures\/1.sig\nlauncher.tar.gz\nblobs\/sha256\//);
+    expect(execFileSync("tar", ["-tf", path]).toString()).toMatch(
+      /^index.json\nsignatures\/1.sig\nlauncher.tar.gz\nblobs\/sha256\//,
+    );
   });
 
   it("is refused with a changed byte in any header or entry, and when it is cut", async () => {
@@ -92,7 +94,10 @@ it("a blob that unpacks to more than its file's size yields none of the excess",
 it("a depot's folder shares blobs, mends damaged ones, and keeps one bundle for a sequence", async () => {
   const depot = scratch();
   const first = await writeToFolder(depot, bundle);
-  const [launcher, noise] = [join(depot, blobEntry(bundle.index.launcher)), join(depot, blobEntry({ digest: digestOf(files.noise) }))];
+  const [launcher, noise] = [
+    join(depot, blobEntry(bundle.index.launcher)),
+    join(depot, blobEntry({ digest: digestOf(files.noise) })),
+  ];
   const { ino } = statSync(launcher);
   writeFileSync(noise, Buffer.alloc(700));
   await expect(readAll(first)).rejects.toThrow("noise is damaged");
@@ -111,7 +116,11 @@ it("an index needs enough different signers, in the namespace of role bundles", 
   expect(verifyIndex({ ...bundle, signatures: [elsewhere] }, policy, 0)).toContain("another namespace");
 });
 
-const component = (kind: string, ...names: string[]) => ({ kind, settings: {}, files: names.map((name) => ({ ...bundle.index.sbom, name })) });
+const component = (kind: string, ...names: string[]) => ({
+  kind,
+  settings: {},
+  files: names.map((name) => ({ ...bundle.index.sbom, name })),
+});
 
 it.each([
   [{ format: 2 }, "needs a newer Aether"],

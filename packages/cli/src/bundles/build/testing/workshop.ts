@@ -70,6 +70,8 @@ export class Workshop {
 export const readComponent = (archive: string, kind: string) =>
   withBundle(archive, async (source) => {
     const { settings, files = [] } = source.index.components.find((one) => one.kind === kind) ?? {};
-    const contents = await Promise.all(files.map(async (file) => [file.name, await text(verifiedContent(source, file))] as const));
+    const contents = await Promise.all(
+      files.map(async (file) => [file.name, await text(verifiedContent(source, file))] as const),
+    );
     return { settings, files, contents: Object.fromEntries(contents) };
   });
