@@ -6,7 +6,7 @@ import type { Agent } from "@aether/node/internal/agent/agent";
 import { WithHostControl } from "@aether/node/internal/agent/maintenance/host-control/with-host-control";
 import { Executor } from "@aether/node/internal/agent/maintenance/operation/executor";
 import { kindsOn } from "@aether/node/internal/agent/maintenance/operation/handlers";
-import { ArtifactCache } from "@aether/node/internal/agent/workloads/artifacts/cache";
+import { ArtifactCache, type MemberAccess } from "@aether/node/internal/agent/workloads/artifacts/cache";
 import { makeKey } from "@aether/node/internal/agent/link/keys";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { emptyView } from "@aether/node/internal/agent/link/view";
@@ -40,6 +40,10 @@ export class StandInBox {
     return existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
   }
 
+  get access(): MemberAccess {
+    return { ...this.#identity, key: this.#key };
+  }
+
   /** What system drivers take for its disk. */
   get root(): string {
     return join(this.#folder, "root");
@@ -60,7 +64,7 @@ export class StandInBox {
       ...this.#booted,
       node: this.#identity.name,
       folder: agentFolder(this.#folder),
-      access: () => ({ ...this.#identity, key: this.#key }),
+      access: () => this.access,
       log,
       clock,
       signal,
@@ -69,6 +73,8 @@ export class StandInBox {
     const kinds = kindsOn({
       ...shared,
       root: this.root,
+      version: "0.6.0",
+      program: [process.execPath, join(import.meta.dirname, "../../../node/dist/aetherd.js")],
       artifacts: new ArtifactCache(this.#folder, shared.access),
       sessionFault: () => null,
       redial: () => this.#agent?.redial(),

@@ -9,6 +9,9 @@ export const maintenanceModule: AgentModule = ({ host, options, work, stored, bo
   const hostWork = new WithHostControl(inner, stored, { ...options, bootId, reboot, access: () => agent().access });
   const kinds = kindsOn({
     ...options,
+    version: host.version,
+    // The agent's own smaller program lies beside it.
+    program: [process.execPath, (process.argv[1] ?? "").replace(/aetherd-agent\.js$/, "aetherd.js")],
     bootId,
     reboot,
     root,

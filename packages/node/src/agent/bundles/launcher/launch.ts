@@ -34,6 +34,8 @@ export interface LauncherOptions {
   /** Stops the run without undoing it. */
   readonly signal?: AbortSignal | undefined;
   readonly onEvent?: ((event: LauncherEvent) => void) | undefined;
+  /** For `rollback`: the id of the bundle to end with, be it the installed one. So a repeated rollback goes no further. */
+  readonly to?: string | undefined;
   readonly allowOlder?: boolean | undefined;
   readonly replaceRole?: boolean | undefined;
 }
@@ -150,7 +152,7 @@ export class Launch {
     const installed = await readInstalled(root);
     const unfinished = await Journal.read(root, installed);
     const cut = unfinished?.beginning.bundle;
-    const { id, index } = source ?? chooseKept(verb, installed, cut);
+    const { id, index } = source ?? chooseKept(this.#options, installed, cut);
     this.#bundle = nameBundle({ id, index });
     if (source !== undefined) {
       admitSignatures(source, trust ?? (await readSigners(signersPath(root))), now());
@@ -252,9 +254,14 @@ export class Launch {
 }
 
 /** For a run without a source. Its signatures were verified when it came to this host. */
-function chooseKept(verb: Verb, installed: Installed | null, cut: KeptBundle | undefined): KeptBundle {
+function chooseKept({ verb, to }: LauncherOptions, installed: Installed | null, cut: KeptBundle | undefined): KeptBundle {
   if (verb !== "rollback" && cut !== undefined) return cut;
   if (installed === null) throw nothingInstalled();
+  if (verb === "rollback" && to !== undefined) {
+    const kept = [installed, installed.previous].find((one) => one?.id === to);
+    if (kept !== undefined) return kept;
+    throw new LauncherFault("state", `this host does not keep the bundle ${to}`, "install it again, with --allow-older");
+  }
   // A cut upgrade is rolled back to the bundle that it began from.
   if (verb !== "rollback" || (cut !== undefined && cut.id !== installed.id && cut.id !== installed.previous?.id))
     return installed;

@@ -7,7 +7,7 @@ import type { OrderReceipt, OrderView } from "@aether/core/internal/maintenance/
 import { ordersInView } from "@aether/core/internal/maintenance/operation/view-key";
 import type { AgentPorts, Orders, View, Work } from "../../ports.ts";
 import { boundResult } from "./bounds.ts";
-import type { KindEntry, NodeKind, StepReport, StepResult } from "./handler.ts";
+import type { KindEntry, NodeKind, Reporter, StepReport, StepResult } from "./handler.ts";
 
 export interface ExecutorPorts extends Pick<AgentPorts, "clock" | "log"> {
   readonly kinds: Readonly<Record<string, KindEntry>>;
@@ -31,8 +31,8 @@ export class Executor implements Work {
   readonly #p: ExecutorPorts;
   readonly #stored: View;
   /** Kinds are loaded at their first use. This has those that are loaded or loading, by name, and `#kinds` those that are loaded. */
-  readonly #opening = new Map<string, Promise<NodeKind>>();
-  readonly #kinds: NodeKind[] = [];
+  readonly #opening = new Map<string, Promise<NodeKind | Reporter>>();
+  readonly #kinds: Partial<Reporter>[] = [];
   #orders: Orders | undefined;
   #run: Run | undefined;
   #queue = Promise.resolve();
@@ -85,6 +85,7 @@ export class Executor implements Work {
     const result = await this.#open(kind)
       .then((handler) => {
         signal.throwIfAborted();
+        if (!("run" in handler)) throw new Error(`${kind} is no kind of operation`);
         this.#p.log.info("step", { operation, kind, step, attempt });
         return handler.run(run.order, { signal, report: reports.report, orders: () => this.#orders ?? orders });
       })
@@ -100,8 +101,8 @@ export class Executor implements Work {
     if (!this.#opening.has(name)) this.#open(name).catch((error: unknown) => this.#warn(name, error));
   }
 
-  #open(name: string): Promise<NodeKind> {
-    const open = async (): Promise<NodeKind> => {
+  #open(name: string): Promise<NodeKind | Reporter> {
+    const open = async (): Promise<NodeKind | Reporter> => {
       const entry = Object.hasOwn(this.#p.kinds, name) ? this.#p.kinds[name] : undefined;
       if (entry === undefined) throw new Error(`its agent does not know operations of the kind ${name}; upgrade it`);
       const kind = await entry.open();

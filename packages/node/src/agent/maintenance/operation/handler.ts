@@ -38,16 +38,19 @@ export interface StepHandler<Order = unknown, Facts = unknown> {
   run(step: Step<Order>, context: StepContext<Facts>): Promise<StepResult<Facts>>;
 }
 
-/** A kind that also reports by itself has `obey` and `states`. `obey` gets only views that a member has sent to this process. */
-export interface NodeKind extends StepHandler {
-  obey?(orders: Orders): void;
+/** What acts and reports without an order. `obey` gets only views that a member has sent to this process. */
+export interface Reporter {
+  obey(orders: Orders): void;
   /** Receipts, by thing. */
-  readonly states?: Readonly<Record<string, unknown>>;
+  readonly states: Readonly<Record<string, unknown>>;
 }
+
+/** A kind may also report by itself. */
+export interface NodeKind extends StepHandler, Partial<Reporter> {}
 
 /** A kind's code is loaded with its first order, unless one of the optional keys wants it earlier. */
 export interface KindEntry {
-  readonly open: () => Promise<NodeKind>;
+  readonly open: () => Promise<NodeKind | Reporter>;
   /** A thing in the view, "noun/id". */
   readonly wakesFor?: string;
   /** Asked at the agent's start: whether an earlier process has left work that goes on without a member. */

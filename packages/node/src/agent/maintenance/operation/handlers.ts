@@ -1,14 +1,16 @@
 /** The kinds of operations that give orders to an agent, on a real host. */
+import { rolesInView } from "@aether/core/internal/bundles/node-role/view-key";
 import { agentUpgradeKind } from "@aether/core/internal/maintenance/agent-upgrade/order";
 import { systemsInView } from "@aether/core/internal/maintenance/rollout/view-key";
 import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";
 import type { ArtifactCache, MemberAccess } from "../../workloads/artifacts/cache.ts";
+import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import { isOpen, trialFile, type Trial } from "../rollout/trial-note.ts";
 import type { UpgradePorts } from "../upgrade/upgrade-steps.ts";
 import type { KindEntry } from "./handler.ts";
 
-export interface OperationHost extends Pick<AgentPorts, "clock" | "log"> {
+export interface OperationHost extends Pick<AgentPorts, "clock" | "log" | "version"> {
   readonly node: string;
   /** Null when the kernel does not tell it. */
   readonly bootId: string | null;
@@ -16,9 +18,12 @@ export interface OperationHost extends Pick<AgentPorts, "clock" | "log"> {
   readonly reboot: string;
   /** "/", or in tests a folder that stands for it. */
   readonly root: string;
+  /** The words that run this release of `aetherd`. */
+  readonly program: readonly [string, ...string[]];
   readonly folder: Pick<AgentFolder, "path" | "read" | "save">;
   readonly access: () => MemberAccess;
   readonly artifacts: Pick<ArtifactCache, "fetch">;
+  readonly fetchSecrets?: FetchSecrets;
   /** Why the agent has no session. Null: it has one. */
   readonly sessionFault: () => string | null;
   /** Ends the session at once, and opens another. */
@@ -35,6 +40,10 @@ export const kindsOn = (host: OperationHost): Readonly<Record<string, KindEntry>
     open: async () => (await import("../rollout/real-host.ts")).openRollout(host),
     wakesFor: systemsInView.key(host.node),
     hasUnfinished: async () => isOpen(await host.folder.read<Trial>(trialFile)),
+  },
+  role: {
+    open: async () => (await import("../../bundles/depot/open.ts")).openFirstPull(host),
+    wakesFor: rolesInView.key(host.node),
   },
   [agentUpgradeKind]: {
     async open() {

@@ -7,7 +7,7 @@
  */
 import type { Trust } from "@aether/core/internal/identity/signature/trust";
 import type { RolloutFacts, RolloutOrder, System, SystemName } from "@aether/core/internal/maintenance/rollout/protocol";
-import type { AgentPorts } from "../../ports.ts";
+import type { AgentPorts, View } from "../../ports.ts";
 import type { MemberAccess } from "../../workloads/artifacts/cache.ts";
 
 export type OrderFor<D extends System["driver"]> = RolloutOrder & { readonly system: Extract<System, { readonly driver: D }> };
@@ -48,6 +48,8 @@ export interface Observed {
   readonly previous: SystemName | null;
   /** One line for each local change. The caller cuts lines and list to what a receipt takes. */
   readonly drift: readonly string[];
+  /** Activating the confirmed system again would undo the drift. */
+  readonly needsRepair?: boolean;
 }
 
 export type StageFacts = Pick<RolloutFacts, "needsReboot" | "totalBytes" | "fetchBytes">;
@@ -69,6 +71,8 @@ export interface Call {
   readonly waits?: (why: string) => void;
   /** The cluster's signers and signatures. Absent: it has none. */
   readonly trust?: () => Trust;
+  /** The agent's newest view. */
+  readonly view?: () => View;
 }
 
 export interface Command {

@@ -26,7 +26,7 @@ export async function openRollout(host: OperationHost): Promise<NodeRollout> {
     await mkdir(join(folder, name), { recursive: true, mode: 0o700 });
     const runDetached = commands.run.bind(commands);
     // It is only given orders with its own name.
-    return (await load()).openDriver({ root, folder: join(folder, name), boot, access, runDetached, log }) as
+    return (await load(host)).openDriver({ root, folder: join(folder, name), boot, access, runDetached, log }) as
       | SystemDriver
       | Promise<SystemDriver>;
   };

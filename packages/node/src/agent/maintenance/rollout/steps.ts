@@ -42,9 +42,10 @@ export async function runStep(
   return { ...result, seen, facts: { ...(seen && { runs: whatRuns(seen, system.id) }), ...result.facts } };
 }
 
-function whatRuns({ running, confirmed }: Observed, id: string): NonNullable<RolloutFacts["runs"]> {
+function whatRuns({ running, confirmed, needsRepair }: Observed, id: string): NonNullable<RolloutFacts["runs"]> {
   if (running.id !== id) return "old";
-  return confirmed.id === id ? "new" : "trial";
+  if (confirmed.id !== id) return "trial";
+  return needsRepair === true ? "old" : "new";
 }
 
 class Steps {
@@ -70,6 +71,7 @@ class Steps {
       progress: (bytes, total) => context.report({ progress: { done: bytes, total } }),
       waits: (why) => context.report({ why }),
       trust: () => trustInView(context.orders().view.things),
+      view: () => context.orders().view,
     };
     this.#watch = new TrialWatch(p, note, driver);
   }

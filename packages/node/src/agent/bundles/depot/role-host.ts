@@ -1,0 +1,106 @@
+/** The agent's use of the launcher. The first pull and the rollout driver share one, so that they measure the host's drift only once. */
+import type { OfferedBundle } from "@aether/core/internal/bundles/catalogue/names";
+import { trustInView } from "@aether/core/internal/identity/signature/trust";
+import type { BundleSource } from "../../../host/role-bundle/source.ts";
+import type { OperationHost } from "../../maintenance/operation/handlers.ts";
+import { pause } from "../../maintenance/operation/pause.ts";
+import type { View } from "../../ports.ts";
+import { LauncherFault, type LauncherResult } from "../launcher/events.ts";
+import type { Inputs } from "../launcher/inputs.ts";
+import type { LauncherOptions } from "../launcher/launch.ts";
+import { runLauncher } from "../launcher/run.ts";
+import { readInstalled, type Installed } from "../launcher/state.ts";
+import { openOffer, type DepotSource } from "./member-source.ts";
+
+export type RolePorts = Pick<OperationHost, "node" | "root" | "version" | "program" | "access" | "fetchSecrets" | "clock" | "signal">;
+
+export interface RoleCall {
+  readonly signal: AbortSignal;
+  readonly view: () => View;
+  /** Tells what it waits for. */
+  readonly waits?: ((why: string) => void) | undefined;
+}
+
+export type RunOptions = Omit<LauncherOptions, "root" | "launcherVersion" | "trust" | "signal">;
+
+/** A check may read gigabytes. This is a little less than the pause between two reports, so that each has a new one. */
+const driftKeptMs = 240_000;
+const inputsPollMs = 3_000;
+
+const hosts = new WeakMap<RolePorts, RoleHost>();
+
+export function roleHostOf(ports: RolePorts): RoleHost {
+  const host = hosts.get(ports) ?? new RoleHost(ports);
+  hosts.set(ports, host);
+  return host;
+}
+
+export class RoleHost {
+  /** Called after each run that may have changed the host. */
+  onChange = (): void => undefined;
+  readonly #p: RolePorts;
+  /** `run` is the launcher's run that installed the bundle which was checked. */
+  #drift: { readonly run: string; readonly at: number; readonly lines: Promise<readonly string[]> } | undefined;
+
+  constructor(ports: RolePorts) {
+    this.#p = ports;
+  }
+
+  get program(): RolePorts["program"] {
+    return this.#p.program;
+  }
+
+  readInstalled = (): Promise<Installed | null> => readInstalled(this.#p.root);
+  open = (offer: OfferedBundle, signal: AbortSignal): Promise<DepotSource> => openOffer(offer, this.#p.access, signal);
+
+  /** Rejects with a {@link LauncherFault} unless the run has ended well. */
+  async run(options: RunOptions, { signal, view }: RoleCall): Promise<LauncherResult> {
+    const { policy: trust } = trustInView(view().things);
+    // Without any, the launcher would fall back on those that the host keeps, which the cluster may have withdrawn.
+    if (trust === null && options.source !== undefined)
+      throw new LauncherFault("signature", "the cluster has no signers", "name them: aether cluster signer set FILE");
+    const result = await this.#launch({ ...options, trust, signal });
+    if (options.verb !== "check" && options.verb !== "stage") await this.#noteChange(result);
+    if (result.error === undefined) return result;
+    const { reason, message, hint } = result.error;
+    const left = result.left?.length ? `; not undone: ${result.left.join(", ")}` : "";
+    throw new LauncherFault(reason, `${message}${left}`, hint);
+  }
+
+  /** One line for each step that a repair would take. */
+  findDrift({ run }: Installed): Promise<readonly string[]> {
+    const now = this.#p.clock.now();
+    if (this.#drift?.run !== run || now - this.#drift.at >= driftKeptMs) this.#drift = { run, at: now, lines: this.#check() };
+    return this.#drift.lines;
+  }
+
+  /** Waits until the cluster gives this node what the bundle needs. */
+  async awaitInputs({ index }: BundleSource, call: RoleCall): Promise<Inputs> {
+    const hasRke2 = (one: typeof index | undefined): boolean => one?.components.some(({ kind }) => kind === "rke2") === true;
+    if (!hasRke2(index) || hasRke2((await this.readInstalled())?.index)) return {};
+    for (;;) {
+      const found = await fetchRke2Inputs(call.view(), this.#p.fetchSecrets, call.signal);
+      if ("inputs" in found) return found.inputs;
+      call.waits?.(found.waiting);
+      await pause(this.#p.clock, inputsPollMs, call.signal);
+    }
+  }
+
+  async #check(): Promise<readonly string[]> {
+    const { outcome, steps, error } = await this.#launch({ verb: "check", signal: this.#p.signal });
+    if (error?.reason === "busy") this.#drift = undefined;
+    if (error !== undefined) return error.reason === "busy" ? [] : [`it cannot be checked: ${error.message}`];
+    if (outcome === "drifted" && steps.length === 0) return ["a run of the launcher was cut before its end"];
+    return steps.map(({ kind, text }) => `${kind}: ${text}`);
+  }
+
+  /** A run that ends well has just verified every component. */
+  async #noteChange({ error }: LauncherResult): Promise<void> {
+    const run = error === undefined ? (await this.readInstalled())?.run : undefined;
+    this.#drift = run === undefined ? undefined : { run, at: this.#p.clock.now(), lines: Promise.resolve([]) };
+    this.onChange();
+  }
+
+  #launch = (options: Omit<LauncherOptions, "root" | "launcherVersion">): Promise<LauncherResult> =>
+    runLauncher({ ...options, root: this.#p.root, launcherVersion: this.#p.version });
+}
