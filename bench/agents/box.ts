@@ -87,6 +87,11 @@ export class Box {
     await this.#nextView().finally(() => (this.#destination = null));
   }
 
+  /** Sends the states of its equipment that have changed. */
+  report(): void {
+    this.#agent?.report();
+  }
+
   stop(): void {
     this.#agent?.stop();
   }

@@ -7,6 +7,7 @@ import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import { makeKey, makeToken } from "@aether/node/internal/agent/link/keys";
+import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { openStreamClient, type StreamClient } from "@aether/node/internal/cluster/client/stream-client";
 import { clientTls, type TlsMaterial } from "@aether/node/internal/base/pki/tls";
 import { joinTestAgent } from "@aether/node/internal/testing/test-agent";
@@ -17,6 +18,9 @@ import { Box, type Equipment } from "./box.ts";
 import type { AgentsData } from "./figures.ts";
 import { inParallel, spentOn } from "./meters.ts";
 
+type Labels = Readonly<Record<string, string>>;
+export type Equip = (name: string, identity: AgentIdentity, key: string) => Equipment;
+
 export class Fleet {
   readonly cluster: AetherCluster;
   /** The members' ports for agents. */
@@ -25,10 +29,10 @@ export class Fleet {
   readonly boxes: Box[] = [];
   readonly #operator: TlsMaterial;
   readonly #client: StreamClient;
-  readonly #equip: (name: string) => Equipment;
+  readonly #equip: Equip;
   #named = 0;
 
-  constructor(cluster: AetherCluster, operator: TlsMaterial, equip: (name: string) => Equipment = () => ({})) {
+  constructor(cluster: AetherCluster, operator: TlsMaterial, equip: Equip = () => ({})) {
     const { nodes, clusterId } = cluster.harness;
     const endpoints = nodes.map(({ address }) => address);
     this.cluster = cluster;
@@ -38,23 +42,23 @@ export class Fleet {
     this.#client = openStreamClient({ endpoints, tls: clientTls(operator, { clusterId }), deadlineMs: 30_000 });
   }
 
-  async token(uses: number): Promise<string> {
+  async token(uses: number, labels: Labels = {}): Promise<string> {
     const { harness } = this.cluster;
     const { text, hash } = makeToken(harness.clusterId, harness.ca.certificate);
-    await this.submit(CreateAgentToken.of(tokenIdOf(hash), { hash, uses }));
+    await this.submit(CreateAgentToken.of(tokenIdOf(hash), { hash, uses, labels }));
     return text;
   }
 
   /** Joins boxes at all members in turn, and starts them. Only the joins are timed. */
-  async add(count: number): Promise<AgentsData["joins"]> {
-    const text = await this.token(count);
+  async add(count: number, labels: Labels = {}): Promise<AgentsData["joins"]> {
+    const text = await this.token(count, labels);
     const keys = Array.from({ length: count }, makeKey);
     const { ms, cpuMs } = await spentOn(this.cluster.pids, () =>
       inParallel(keys, async (key) => {
         const n = this.#named++;
         const identity = await joinTestAgent(this.addresses[n % this.addresses.length]!, text, `box-${n}`, key);
         if ("reason" in identity) throw new Error(`box-${n} did not join: ${identity.message}`);
-        this.boxes.push(new Box(identity, key, this.#equip(identity.name)));
+        this.boxes.push(new Box(identity, key, this.#equip(identity.name, identity, key)));
       }),
     );
     await inParallel(this.boxes.slice(-count), (box) => box.start());

@@ -188,7 +188,7 @@ describe("the depot", { timeout: 300_000 }, () => {
   });
 
   it("brings a removed bundle back from a backup, with its blobs", async () => {
-    const { commit } = await json<{ commit: string }>("backup trigger");
+    const { commit } = await json<{ commit: string }>("backup create");
     await says("bundle remove gnb:1.1");
     await says(`backup restore ${commit} --yes`);
     expect(await says(`bundle export gnb:1.1 --to ${join(operator.folder, "third-stick")}`)).toContain("wrote gnb:1.1");

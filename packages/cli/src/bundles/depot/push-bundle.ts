@@ -11,7 +11,10 @@ import { sideBySide } from "../../base/provider/concurrency.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { transferArtifact } from "../../workloads/artifact/transfer.ts";
+import { transferArtifact, type Members } from "../../workloads/artifact/transfer.ts";
+
+type Depot = Members & Pick<Connection, "api">;
+type Terminal = Pick<Shell, "err" | "errIsTerminal" | "columns">;
 
 export interface Pushed {
   readonly id: string;
@@ -28,7 +31,7 @@ export interface Pushed {
 /** A smaller push is done before anybody reads its progress. */
 const quietBytes = 4 * 2 ** 20;
 
-export async function pushBundle(connection: Connection, shell: Shell, source: BundleSource): Promise<Pushed> {
+export async function pushBundle(connection: Depot, shell: Terminal, source: BundleSource): Promise<Pushed> {
   const { id, index, indexBytes, signatures } = source;
   if (indexBytes.length > depotLimits.indexBytes) {
     const message = `the index of ${bundleText(index)} has more than the ${bytesText(depotLimits.indexBytes)} that the depot takes`;
@@ -44,7 +47,10 @@ export async function pushBundle(connection: Connection, shell: Shell, source: B
   return { id, role, version, sequence, changed, newBlobs: missing.length, newBytes: sumBytes(missing) };
 }
 
-async function uploadBlobs(connection: Connection, shell: Shell, source: BundleSource, blobs: readonly BlobRef[]): Promise<void> {
+async function uploadBlobs(connection: Depot, shell: Terminal, source: BundleSource, blobs: readonly BlobRef[]): Promise<void> {
+  // A connection for each blob would cost a handshake each.
+  const apis = new Map(connection.context.endpoints.map((endpoint) => [endpoint, connection.member(endpoint)]));
+  const members = { context: connection.context, member: (endpoint: string) => apis.get(endpoint) ?? connection.api };
   const [total, progress, sent] = [sumBytes(blobs), follow(shell), new Map<string, number>()];
   const step = shell.errIsTerminal ? 1 : 25;
   let [done, hasFailed] = [0, false];
@@ -63,7 +69,7 @@ async function uploadBlobs(connection: Connection, shell: Shell, source: BundleS
     if (hasFailed) return;
     const tag = { ...blobTag(blob.digest), temporary: true };
     try {
-      await transferArtifact(connection, { ...blob, tag, read: (offset) => read(blob, offset), say: (_, at) => count(blob, at) });
+      await transferArtifact(members, { ...blob, tag, read: (offset) => read(blob, offset), say: (_, at) => count(blob, at) });
     } catch (error) {
       hasFailed = true;
       throw error;

@@ -15,8 +15,10 @@ const timeoutMs = 25_000;
 /** How long to wait without progress. It includes the time that members need to hash the file, at 20 MB a second. */
 const patienceMs = (bytes: number): number => 120_000 + bytes / 20_000;
 
+export type Members = Pick<Connection, "member"> & { readonly context: Pick<Connection["context"], "endpoints"> };
+
 /** Through the first member that can take it. */
-export async function transferArtifact(connection: Connection, transfer: Transfer): Promise<readonly Copy[]> {
+export async function transferArtifact(connection: Members, transfer: Transfer): Promise<readonly Copy[]> {
   const failures: Failure[] = [];
   for (const endpoint of connection.context.endpoints) {
     try {

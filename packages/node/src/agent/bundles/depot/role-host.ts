@@ -10,6 +10,7 @@ import type { Inputs } from "../launcher/inputs.ts";
 import type { LauncherOptions } from "../launcher/launch.ts";
 import { runLauncher } from "../launcher/run.ts";
 import { readInstalled, type Installed } from "../launcher/state.ts";
+import { fetchRke2Inputs } from "../rke2-inputs.ts";
 import { openOffer, type DepotSource } from "./member-source.ts";
 
 export type RolePorts = Pick<OperationHost, "node" | "root" | "version" | "program" | "access" | "fetchSecrets" | "clock" | "signal">;
@@ -26,6 +27,8 @@ export type RunOptions = Omit<LauncherOptions, "root" | "launcherVersion" | "tru
 /** A check may read gigabytes. This is a little less than the pause between two reports, so that each has a new one. */
 const driftKeptMs = 240_000;
 const inputsPollMs = 3_000;
+
+const fetchNothing = () => Promise.resolve([]);
 
 const hosts = new WeakMap<RolePorts, RoleHost>();
 
@@ -79,7 +82,7 @@ export class RoleHost {
     const hasRke2 = (one: typeof index | undefined): boolean => one?.components.some(({ kind }) => kind === "rke2") === true;
     if (!hasRke2(index) || hasRke2((await this.readInstalled())?.index)) return {};
     for (;;) {
-      const found = await fetchRke2Inputs(call.view(), this.#p.fetchSecrets, call.signal);
+      const found = await fetchRke2Inputs(call.view(), this.#p.fetchSecrets ?? fetchNothing, call.signal);
       if ("inputs" in found) return found.inputs;
       call.waits?.(found.waiting);
       await pause(this.#p.clock, inputsPollMs, call.signal);

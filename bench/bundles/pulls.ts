@@ -1,0 +1,135 @@
+/**
+ * Many new agents pull their role at once from three real members. Sessions, receipts, the first pull and its downloads are the shipped
+ * code. Only the launcher is simulated: it verifies each blob and drops it, since the agents share one process and one disk.
+ */
+import { randomBytes } from "node:crypto";
+import { Readable } from "node:stream";
+import { finished } from "node:stream/promises";
+import { openHttpsApi } from "@aether/cli/internal/base/context/https-api";
+import { pushBundle } from "@aether/cli/internal/bundles/depot/push-bundle";
+import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
+import type { RoleBundleSummary } from "@aether/core/internal/bundles/catalogue/routes";
+import { listBlobs } from "@aether/core/internal/bundles/format/role-index";
+import { SetSigners } from "@aether/core/internal/identity/signature/commands";
+import { makeKey } from "@aether/core/internal/identity/signature/testing/keys";
+import { FirstPull } from "@aether/node/internal/agent/bundles/depot/first-pull";
+import { RoleHost, type RunOptions } from "@aether/node/internal/agent/bundles/depot/role-host";
+import { nameBundle, type LauncherResult } from "@aether/node/internal/agent/bundles/launcher/events";
+import type { Installed } from "@aether/node/internal/agent/bundles/launcher/state";
+import type { TlsMaterial } from "@aether/node/internal/base/pki/tls";
+import type { BundleSource } from "@aether/node/internal/host/role-bundle/source";
+import { makeTestBundle } from "@aether/node/internal/host/role-bundle/testing/test-bundle";
+import { verifiedBlob } from "@aether/node/internal/host/role-bundle/verified";
+import { idlePorts } from "@aether/node/internal/testing/test-agent";
+import type { AetherCluster } from "../aether-cluster.ts";
+import { Fleet, type Equip } from "../agents/fleet.ts";
+import { spentOn } from "../agents/meters.ts";
+import { pause, type Stage } from "../stage.ts";
+import { highest, quantile } from "../statistics.ts";
+
+export interface PullFigures {
+  readonly agents: number;
+  /** Of the bundle that each pulls. */
+  readonly bytes: number;
+  readonly blobs: number;
+  /** From the end of the push until the log says that all have installed it. */
+  readonly ms: number;
+  /** Of all members. */
+  readonly cpuMs: number;
+  readonly elections: number;
+  readonly leasesLapsed: number;
+  /** Attempts that failed, and were repeated. */
+  readonly failures: number;
+  /** Of a client that writes all the while. */
+  readonly commitMs: { readonly p50: number; readonly slowest: number };
+}
+
+const pullMsMax = 30 * 60_000;
+
+/** All bytes cross this machine's loopback, so the bundle is small. It keeps all download slots of the members busy to the end. */
+export async function measurePulls(stage: Stage, { agents = stage.options.quick ? 30 : 300, mib = 24 } = {}): Promise<PullFigures> {
+  const cluster = await stage.aether(undefined, undefined, true);
+  const [operator, key, stopping] = [await cluster.harness.material("operator", "bench"), makeKey("bench"), new AbortController()];
+  const counts = { failures: 0 };
+  const fleet: Fleet = new Fleet(cluster, operator, equipWithPull(() => fleet, stopping.signal, counts));
+  // As in a real bundle: many small packages, and one image that has most of the bytes.
+  const sizes = [(mib - 2) * 2 ** 20, ...Array.from({ length: 16 }, () => 2 ** 17)];
+  const files = Object.fromEntries(sizes.map((bytes, at) => [`file-${at}`, randomBytes(bytes)]));
+  const bundle = makeTestBundle({ components: [{ kind: "files", files }], signWith: key });
+  try {
+    await fleet.submit(SetSigners.of("current", { policy: { signers: [key.signer], threshold: 1 } }));
+    // They wait for their role, so the push starts them all at the same moment.
+    await fleet.add(agents, { [roleLabel]: bundle.index.role });
+    const [before, probe, began] = [await fleet.leader(), await cluster.probe(50), performance.now()];
+    try {
+      await push(cluster, operator, bundle);
+      const { ms, cpuMs } = await spentOn(cluster.pids, () => awaitInstalled(fleet, agents));
+      const commits = probe.samples.map(({ asked, acknowledged }) => acknowledged - asked);
+      return {
+        agents,
+        bytes: mib * 2 ** 20,
+        blobs: listBlobs(bundle.index).length,
+        ms,
+        cpuMs,
+        elections: (await fleet.leader()).term - before.term,
+        leasesLapsed: fleet.boxes.filter((box) => box.lapsed(began)).length,
+        failures: counts.failures,
+        commitMs: { p50: quantile(commits, 0.5), slowest: highest(commits) },
+      };
+    } finally {
+      await probe.stop();
+    }
+  } finally {
+    stopping.abort();
+    fleet.stop();
+    await stage.end(cluster);
+  }
+}
+
+async function push({ harness: { nodes, clusterId } }: AetherCluster, operator: TlsMaterial, bundle: BundleSource): Promise<void> {
+  const endpoints = nodes.map(({ address }) => address);
+  const api = openHttpsApi(endpoints.slice(0, 1), { ...operator, clusterId });
+  const silent = { err: () => undefined, errIsTerminal: false, columns: 80 };
+  await pushBundle({ api, context: { endpoints }, member: () => api }, silent, bundle).finally(() => api.close());
+}
+
+async function awaitInstalled(fleet: Fleet, agents: number): Promise<void> {
+  for (const until = performance.now() + pullMsMax; performance.now() < until; await pause(500))
+    if ((await fleet.read<RoleBundleSummary>(0, "/v1/role-bundles/gnb")).nodes === agents) return;
+  throw new Error("not all agents have installed their role");
+}
+
+const equipWithPull =
+  (fleet: () => Fleet, signal: AbortSignal, counts: { failures: number }): Equip =>
+  (node, identity, key) => {
+    const { clock, log, version } = idlePorts();
+    const access = () => ({ ...identity, key, addresses: fleet().addresses });
+    const pull = new FirstPull({
+      node,
+      clock,
+      signal,
+      refusal: null,
+      log: { ...log, warn: () => void counts.failures++ },
+      host: new DisklessHost({ node, clock, signal, version, access, root: "/nonexistent", program: ["false"] }),
+      onChange: () => fleet().boxes.find(({ name }) => name === node)?.report(),
+    });
+    return { work: { obey: (orders) => pull.obey(orders), observe: () => ({ running: [], states: pull.states }) } };
+  };
+
+class DisklessHost extends RoleHost {
+  #installed: Installed | null = null;
+
+  override readInstalled = (): Promise<Installed | null> => Promise.resolve(this.#installed);
+  override findDrift = (): Promise<readonly string[]> => Promise.resolve([]);
+
+  override async run({ verb, source, onEvent }: RunOptions): Promise<LauncherResult> {
+    if (source === undefined) throw new Error("a first pull has a source");
+    const { id, index } = source;
+    if (verb === "stage") for (const blob of listBlobs(index)) await finished(Readable.from(verifiedBlob(source, blob)).resume());
+    else {
+      for (const { kind } of index.components) onEvent?.({ type: "verified", kind });
+      this.#installed = { format: 1, run: "", at: 0, id, index, inputs: {} };
+    }
+    return { outcome: verb === "stage" ? "staged" : "changed", bundle: nameBundle(source), steps: [] };
+  }
+}
