@@ -79,7 +79,7 @@ describe("the depot", { timeout: 300_000 }, () => {
   it("takes only what the cluster's signers have signed, and shows no blob as an artifact", async () => {
     const [file, signers] = [await archive(first), join(operator.folder, "allowed_signers")];
     expect(await says(`bundle push ${file}`, exit.rejected)).toContain("the cluster has no signers");
-    writeFileSync(signers, `release ${testKey.signer.key}\n`);
+    writeFileSync(signers, `release namespaces="aether-bundle" ${testKey.signer.key}\n`);
     await says(`cluster signer set ${signers}`);
     const forged = await archive(bundleOf(9, { signWith: makeKey("eve") }));
     expect(await says(`bundle push ${forged}`, exit.rejected)).toContain("is not among the signers");

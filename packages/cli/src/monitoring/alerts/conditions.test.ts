@@ -24,6 +24,7 @@ import { NodeLost, NodeReturned, NodeSuspected } from "@aether/core/internal/clu
 import { OperatorAdded, OperatorRevoked } from "@aether/core/internal/identity/operator/events";
 import { samples as placementSamples } from "@aether/core/internal/workloads/placement/testing/samples";
 import { samples as operationSamples } from "@aether/core/internal/maintenance/operation/testing/samples";
+import { samples as nodeRoleSamples } from "@aether/core/internal/bundles/node-role/testing/samples";
 import { revisionOf } from "@aether/core/internal/maintenance/rollout/state";
 import { samples as rolloutSamples } from "@aether/core/internal/maintenance/rollout/testing/samples";
 import { samples as objectSamples } from "@aether/core/internal/metal/objects/testing/samples";
@@ -225,6 +226,13 @@ const stories: readonly (readonly [
     "aether rollout status workers",
     [declared, sample("RolloutSatisfied", { revision }), sample("NodeSystemAssigned"), sample("NodeSystemReported")],
     sample("NodePinned", { pin: { artifact: null, by: "ada", reason: "" } }),
+  ],
+  ["role-missing:mast-7 warning", "aether bundle status mast-7", [sample("NodeRoleAssigned")], sample("NodeRoleReported")],
+  [
+    "role-drift:mast-7 warning",
+    "aether bundle status mast-7",
+    [sample("NodeRoleAssigned"), sample("NodeRoleReported")],
+    sample("NodeRoleReleased"),
   ],
   [
     "volume-waits:db.0.data critical",

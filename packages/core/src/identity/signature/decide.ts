@@ -17,10 +17,11 @@ const noSigners = reject("conflict", "the cluster has no signers", "set them fir
 function decideSet(world: World, { id, policy }: typeof commands.SetSigners.Type, context: DecideContext): Decision {
   const [before, { actor, at }] = [signerPolicyOf(world), context];
   if (isSameJson(before, policy)) return nothing;
-  const most = Math.max(...namespaces.map((namespace) => countKeys(policy, namespace, at)));
+  const signed = [...namespaces, "aether-bundle"];
+  const most = Math.max(...signed.map((namespace) => countKeys(policy, namespace, at)));
   if (most < policy.threshold) {
     const message = `the threshold is ${policy.threshold}, but the different keys that may sign now are ${most}`;
-    return reject("invalid", message, `check valid-after, valid-before, and that namespaces= has ${namespaces.join(" or ")}`);
+    return reject("invalid", message, `check valid-after, valid-before, and that namespaces= has ${signed.join(" or ")}`);
   }
   const set = events.SignersSet.of(id, { policy });
   if (before !== null || isAdmin(world, actor.name)) return { events: [set] };
