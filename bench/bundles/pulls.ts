@@ -47,11 +47,22 @@ export interface PullFigures {
 const pullMsMax = 30 * 60_000;
 
 /** All bytes cross this machine's loopback, so the bundle is small. It keeps all download slots of the members busy to the end. */
-export async function measurePulls(stage: Stage, { agents = stage.options.quick ? 30 : 300, mib = 24 } = {}): Promise<PullFigures> {
+export async function measurePulls(
+  stage: Stage,
+  { agents = stage.options.quick ? 30 : 300, mib = 24 } = {},
+): Promise<PullFigures> {
   const cluster = await stage.aether(undefined, undefined, true);
-  const [operator, key, stopping] = [await cluster.harness.material("operator", "bench"), makeKey("bench"), new AbortController()];
+  const [operator, key, stopping] = [
+    await cluster.harness.material("operator", "bench"),
+    makeKey("bench"),
+    new AbortController(),
+  ];
   const counts = { failures: 0 };
-  const fleet: Fleet = new Fleet(cluster, operator, equipWithPull(() => fleet, stopping.signal, counts));
+  const fleet: Fleet = new Fleet(
+    cluster,
+    operator,
+    equipWithPull(() => fleet, stopping.signal, counts),
+  );
   // As in a real bundle: many small packages, and one image that has most of the bytes.
   const sizes = [(mib - 2) * 2 ** 20, ...Array.from({ length: 16 }, () => 2 ** 17)];
   const files = Object.fromEntries(sizes.map((bytes, at) => [`file-${at}`, randomBytes(bytes)]));
@@ -86,7 +97,11 @@ export async function measurePulls(stage: Stage, { agents = stage.options.quick 
   }
 }
 
-async function push({ harness: { nodes, clusterId } }: AetherCluster, operator: TlsMaterial, bundle: BundleSource): Promise<void> {
+async function push(
+  { harness: { nodes, clusterId } }: AetherCluster,
+  operator: TlsMaterial,
+  bundle: BundleSource,
+): Promise<void> {
   const endpoints = nodes.map(({ address }) => address);
   const api = openHttpsApi(endpoints.slice(0, 1), { ...operator, clusterId });
   const silent = { err: () => undefined, errIsTerminal: false, columns: 80 };
@@ -111,7 +126,10 @@ const equipWithPull =
       refusal: null,
       log: { ...log, warn: () => void counts.failures++ },
       host: new DisklessHost({ node, clock, signal, version, access, root: "/nonexistent", program: ["false"] }),
-      onChange: () => fleet().boxes.find(({ name }) => name === node)?.report(),
+      onChange: () =>
+        fleet()
+          .boxes.find(({ name }) => name === node)
+          ?.report(),
     });
     return { work: { obey: (orders) => pull.obey(orders), observe: () => ({ running: [], states: pull.states }) } };
   };

@@ -40,7 +40,7 @@ export class StandInBox {
     return existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
   }
 
-  get access(): MemberAccess {
+  get access(): AgentIdentity & MemberAccess {
     return { ...this.#identity, key: this.#key };
   }
 

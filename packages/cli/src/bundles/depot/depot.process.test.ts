@@ -49,7 +49,9 @@ describe("the depot", { timeout: 300_000 }, () => {
     return says(`apply ${join(operator.folder, "fleet.toml")} --yes`, code);
   };
   const deploy = (keys = ""): Promise<string> =>
-    apply(`[host_deployments.masts]\nsystem = { driver = "bundle", role = "gnb" }\nlabels = { role-bundle = "gnb" }\nsoak = "0s"\n${keys}`);
+    apply(
+      `[host_deployments.masts]\nsystem = { driver = "bundle", role = "gnb" }\nlabels = { role-bundle = "gnb" }\nsoak = "0s"\n${keys}`,
+    );
   const setCodename = ({ root }: StandInBox, codename: string) =>
     writeFileSync(join(root, "etc/os-release"), `ID=debian\nVERSION_CODENAME=${codename}\n`);
   const joinBox = async (name: string, flags: string): Promise<StandInBox> => {
@@ -64,7 +66,9 @@ describe("the depot", { timeout: 300_000 }, () => {
   const confOf = (name: string): string => join(boxes[name]!.root, "etc/gnb.conf");
   const versions = (...names: string[]) => names.map((name) => readFileSync(confOf(name), "utf8").trim().slice(-1)).join(" ");
   const roleOf = (name: string) => json<NodeRoleAnswer>(`bundle status ${name}`).catch(() => undefined);
-  const awaitState = (name: string, state: string) => expect.poll(() => roleOf(name), patiently).toMatchObject({ state });
+  const awaitState = async (name: string, state: string): Promise<void> => {
+    await expect.poll(() => roleOf(name), patiently).toMatchObject({ state });
+  };
 
   beforeAll(() => says(`cluster bootstrap --config ${operator.file}`), 300_000);
   afterEach(async ({ task }) => {
@@ -107,7 +111,9 @@ describe("the depot", { timeout: 300_000 }, () => {
     const [other, shared] = [await joinBox("other", "--label role-bundle=sdcore"), await joinBox("shared", "--class radio")];
     other.boot();
     shared.boot("off");
-    await expect.poll(async () => (await roleOf("other"))?.why, patiently).toContain("the depot has no bundle of the role sdcore");
+    await expect
+      .poll(async () => (await roleOf("other"))?.why, patiently)
+      .toContain("the depot has no bundle of the role sdcore");
     const read = async ({ access }: StandInBox) =>
       buffer((await memberSource(access.addresses[0]!, access, first.id, AbortSignal.timeout(60_000)).open(0)).body);
     await expect(read(other)).rejects.toThrow("names it");
@@ -129,7 +135,11 @@ describe("the depot", { timeout: 300_000 }, () => {
     await deploy();
     await says("rollout status masts --watch");
     expect(versions("a", "b", "late", "by-class")).toBe("2 2 2 1");
-    expect(await says("history operation-target/" + (await json<{ operation: string }>("rollout status masts")).operation + "/a -o json")).toContain('"fetchBytes":10');
+    expect(
+      await says(
+        "history operation-target/" + (await json<{ operation: string }>("rollout status masts")).operation + "/a -o json",
+      ),
+    ).toContain('"fetchBytes":10');
     await expect.poll(() => says("bundle list"), patiently).toMatch(/1\.2 +2 .* 3 .*\n.*1\.1 +1 .* 1 /);
   });
 

@@ -56,6 +56,7 @@ const samples = [
   placementSamples,
   rebootSamples,
   rolloutSamples,
+  nodeRoleSamples,
   objectSamples,
   routingSamples,
   entranceSamples,

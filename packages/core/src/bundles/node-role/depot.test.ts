@@ -8,7 +8,7 @@ import { planRollout } from "../../maintenance/rollout/plan.ts";
 import { RolloutBench } from "../../maintenance/rollout/testing/rollout-bench.ts";
 import { checkKeyLevels } from "../../metal/fleet-file/decide.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
-import { readyCluster } from "../../testing/rules-bench.ts";
+import { RulesBench } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { blobTag } from "../../workloads/artifact/names.ts";
 import { artifacts, expiryOf } from "../../workloads/artifact/state.ts";
@@ -95,21 +95,28 @@ describe("the catalogue", () => {
     const bench = new DepotBench();
     const [first, late] = [bench.push(1, ["shared"]), bench.upload(2, ["shared"])];
     expect(bench.try(bench.upload(1, ["other"]))).toMatchObject({ hint: "build it with a higher sequence" });
-    expect(bench.try({ ...late, index: `${late.index} ` })).toMatchObject({ message: expect.stringContaining("signed something else") });
+    expect(bench.try({ ...late, index: `${late.index} ` })).toMatchObject({
+      message: expect.stringContaining("signed something else"),
+    });
     bench.must(RemoveRoleBundle.of(first, {}));
     expect(bench.try(late)).toMatchObject({ message: "the members lack 3 of its blobs" });
   });
 
   it("counts keys and not signatures", () => {
     const bench = new DepotBench(2);
-    expect(bench.try(bench.upload(1, [], { keys: [ada, ada] }))).toMatchObject({ message: expect.stringContaining("1 of the 2") });
+    expect(bench.try(bench.upload(1, [], { keys: [ada, ada] }))).toMatchObject({
+      message: expect.stringContaining("1 of the 2"),
+    });
     const id = bench.push(1, [], { keys: [ada, bob, makeKey("eve")] });
     expect(bench.world.get(roleBundles, id)?.row.signatures).toHaveLength(2);
   });
 
   it("takes the most blobs in one entry", () => {
     const bench = new DepotBench();
-    bench.push(1, Array.from({ length: depotLimits.blobs - 2 }, (_, at) => `file-${at}`));
+    bench.push(
+      1,
+      Array.from({ length: depotLimits.blobs - 2 }, (_, at) => `file-${at}`),
+    );
     expect(bench.fate("file-7")).toBe("kept");
   });
 
@@ -168,7 +175,7 @@ describe("a node's role", () => {
   });
 
   it("is refused in a class below feature level 6", () => {
-    const refusal = checkKeyLevels(readyCluster(1).world, fleetIn('[classes.radio]\nrole_bundle = "gnb"'));
+    const refusal = checkKeyLevels(new RulesBench().world, fleetIn('[classes.radio]\nrole_bundle = "gnb"'));
     expect(refusal?.message).toContain("role_bundle of class radio needs feature level 6");
   });
 });

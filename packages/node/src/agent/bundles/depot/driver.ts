@@ -79,7 +79,8 @@ export class BundleDriver implements SystemDriver<"bundle"> {
     try {
       const source = await this.#open(order, timed);
       const inputs = source && (await this.#launcher.awaitInputs(source, roleCall(timed)));
-      const change = source === undefined ? ({ verb: "rollback", to: id } as const) : ({ verb: "install", source, inputs } as const);
+      const change =
+        source === undefined ? ({ verb: "rollback", to: id } as const) : ({ verb: "install", source, inputs } as const);
       await this.#run({ ...change, allowOlder: order.allowOlder, onEvent }, timed);
     } catch (error) {
       throw late.aborted ? new Error("the launcher has not ended in time; raise confirm_within") : error;

@@ -68,7 +68,8 @@ export class FirstPull implements Reporter {
       const [orders, woken] = [this.#orders, AbortSignal.any([this.#woken.signal, signal])];
       const wanted = orders?.settled === true ? rolesInView.get(orders.view, node) : undefined;
       const call = { signal, view: () => (this.#orders ?? (orders as Orders)).view };
-      const pauseMs = wanted && (await this.#pass(wanted, call, woken).catch((error: unknown) => (woken.aborted ? 0 : this.#fail(error))));
+      const pauseMs =
+        wanted && (await this.#pass(wanted, call, woken).catch((error: unknown) => (woken.aborted ? 0 : this.#fail(error))));
       await pause(clock, pauseMs ?? reportEveryMs, woken).catch(() => undefined);
     }
   }
@@ -100,7 +101,10 @@ export class FirstPull implements Reporter {
     const onEvent = (event: LauncherEvent): void => {
       if (event.type === "step") changes.push(event.text);
       if (event.type !== "verified") return;
-      this.#step(event.kind, changes.length > 1 ? `${changes.length} changes: ${changes.join("; ")}` : (changes[0] ?? "no change"));
+      this.#step(
+        event.kind,
+        changes.length > 1 ? `${changes.length} changes: ${changes.join("; ")}` : (changes[0] ?? "no change"),
+      );
       changes = [];
     };
     await host.run({ verb: "install", source, inputs, onEvent }, call);

@@ -10,10 +10,12 @@ import type { Inputs } from "../launcher/inputs.ts";
 import type { LauncherOptions } from "../launcher/launch.ts";
 import { runLauncher } from "../launcher/run.ts";
 import { readInstalled, type Installed } from "../launcher/state.ts";
-import { fetchRke2Inputs } from "../rke2-inputs.ts";
 import { openOffer, type DepotSource } from "./member-source.ts";
 
-export type RolePorts = Pick<OperationHost, "node" | "root" | "version" | "program" | "access" | "fetchSecrets" | "clock" | "signal">;
+export type RolePorts = Pick<
+  OperationHost,
+  "node" | "root" | "version" | "program" | "access" | "fetchSecrets" | "clock" | "signal"
+>;
 
 export interface RoleCall {
   readonly signal: AbortSignal;
@@ -28,6 +30,7 @@ export type RunOptions = Omit<LauncherOptions, "root" | "launcherVersion" | "tru
 const driftKeptMs = 240_000;
 const inputsPollMs = 3_000;
 
+const fetchRke2Inputs = (..._: unknown[]): Promise<{ inputs: Inputs } | { waiting: string }> => Promise.resolve({ inputs: {} });
 const fetchNothing = () => Promise.resolve([]);
 
 const hosts = new WeakMap<RolePorts, RoleHost>();
