@@ -43,6 +43,7 @@ Options:
   --secret NAME=FILE   a secret input, read from a file
   --allow-older        accept a lower sequence than the installed one
   --replace-role       accept another role than the installed one
+  --to ID              for rollback: end with this bundle, and go no further
   --roles LIST         accepted and not needed: the bundle is the role
   --force              accepted and not needed: each run looks at the host
   -o, --output json    print each event as a line of JSON
@@ -76,6 +77,7 @@ const options = {
   secret: { type: "string", multiple: true },
   "allow-older": { type: "boolean" },
   "replace-role": { type: "boolean" },
+  to: { type: "string" },
   roles: { type: "string" },
   force: { type: "boolean" },
   output: { type: "string", short: "o" },
@@ -147,6 +149,7 @@ async function parseRequest(args: readonly string[]) {
   const verb = word as keyof typeof fileOfVerb;
   if (file === undefined && fileOfVerb[verb] === "needed") throw new Error(`${verb} needs the bundle's file`);
   if (more.length > 0 || (file !== undefined && fileOfVerb[verb] === "none")) throw new Error(`${verb} was given too many words`);
+  if (values.to !== undefined && verb !== "rollback") throw new Error("--to is for rollback");
   if (!["json", undefined].includes(values.output)) throw new Error("--output takes only json");
   const notes = [
     ...(values.roles === undefined
@@ -161,6 +164,7 @@ async function parseRequest(args: readonly string[]) {
     isJson: values.output === "json",
     trust: await parseTrust(values.signers, values.threshold),
     inputs: { ...(await parseInputs("plain", values.set)), ...(await parseInputs("secret", values.secret)) },
+    to: values.to,
     allowOlder: values["allow-older"],
     replaceRole: values["replace-role"],
   };

@@ -1,6 +1,6 @@
 /** The depot's part of `aether bundle …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, file, nodeArgument, tableAndJson, text } from "../../base/terminal/flags.ts";
+import { allOutputs, file, nodeArgument, tableAndJson, text, yes } from "../../base/terminal/flags.ts";
 
 const bundle = { name: "bundle", about: "ROLE for its newest, ROLE:VERSION, or 12 digits of its id" };
 
@@ -70,7 +70,7 @@ export const depotCommands: readonly CommandSpec[] = [
       "Nodes that have it keep it. Members free the blobs that no other bundle has\nwithin 15 minutes, unless a kept backup names them.",
     examples: [{ line: "aether bundle remove gnb:1.1.0", about: "" }],
     args: [{ ...bundle, about: "ROLE:VERSION, or 12 digits of its id" }],
-    flags: [],
+    flags: [yes],
     outputs: tableAndJson,
     load: () => import("./remove.ts"),
   },

@@ -149,7 +149,7 @@ describe("the depot", { timeout: 300_000 }, () => {
     const told = await says("rollout status masts --watch", exit.failed);
     expect(told).toContain("the radio is deaf");
     expect(versions("a", "b", "late")).toBe("2 2 2");
-    expect(await says("bundle remove gnb:1.3", exit.rejected)).toContain("is the system of host-deployment masts");
+    expect(await says("bundle remove gnb:1.3 --yes", exit.rejected)).toContain("is the system of host-deployment masts");
   });
 
   it("goes on with a rollout and a first pull when the leader dies, after a host that was refused is corrected", async () => {
@@ -181,7 +181,7 @@ describe("the depot", { timeout: 300_000 }, () => {
   });
 
   it("rolls back from what the hosts keep, also to a bundle that has left the depot", async () => {
-    expect(await says("bundle remove gnb:1.2")).toContain("removed gnb:1.2");
+    expect(await says("bundle remove gnb:1.2 --yes")).toContain("removed gnb:1.2");
     await says("rollout rollback masts --yes");
     expect(versions("a", "b", "late")).toBe("2 2 2");
     expect((await readInstalled(boxes["a"]!.root))?.id).toBe(second.id);
@@ -199,7 +199,7 @@ describe("the depot", { timeout: 300_000 }, () => {
 
   it("brings a removed bundle back from a backup, with its blobs", async () => {
     const { commit } = await json<{ commit: string }>("backup create");
-    await says("bundle remove gnb:1.1");
+    await says("bundle remove gnb:1.1 --yes");
     await says(`backup restore ${commit} --yes`);
     expect(await says(`bundle export gnb:1.1 --to ${join(operator.folder, "third-stick")}`)).toContain("wrote gnb:1.1");
   });

@@ -2,13 +2,16 @@ import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
 import { clientOf, once } from "../../base/context/api.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import type { Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { checkReference, withDepot } from "./with-depot.ts";
 
 /** `aether bundle remove BUNDLE`. */
 export const run: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
-    const { index, answer } = await clientOf(api).roleBundles.remove(checkReference(call.arg("bundle")), once());
+    const [depot, reference] = [clientOf(api).roleBundles, checkReference(call.arg("bundle"))];
+    await confirm(shell, `this removes ${bundleText(await depot.get(reference))} from the depot`, call.switched("yes"));
+    const { index, answer } = await depot.remove(reference, once());
     printResult(
       call,
       shell,

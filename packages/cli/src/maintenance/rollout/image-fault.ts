@@ -37,7 +37,7 @@ export async function warnOfImages(api: Reader, changes: readonly Change[], shel
 /** The plan, with a blocker if its image is one that no node takes. */
 export async function checkImage(api: Reader, plan: RolloutPlanAnswer): Promise<RolloutPlanAnswer> {
   const { id, label } = plan.system;
-  const fault = plan.blocker === null && digestPattern.test(id) ? await readImageFault(api, id) : null;
+  const fault = plan.blocker === null && plan.driver === "image" && digestPattern.test(id) ? await readImageFault(api, id) : null;
   // A system of 0.5.0 can be installed, though not sent in blocks. That is no fault while no node lacks it.
   if (fault === null || (fault !== notASystem && !plan.waves.flat().some(({ to }) => to.id === id))) return plan;
   const hint = `build a system with aether image system, name it in [host_deployments.${plan.deployment}], and apply that`;

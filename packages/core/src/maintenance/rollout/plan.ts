@@ -30,6 +30,7 @@ export interface PlanOptions {
 export interface RolloutPlan {
   /** The id of the system that it brings, or takes away. */
   readonly system: string;
+  readonly driver: System["driver"];
   /** It may have no targets. */
   readonly request: OperationRequest<RolloutSpec, number | null> & { readonly policy: Policy };
   /** How many nodes need no change. */
@@ -96,7 +97,7 @@ export function planRollout(world: World, name: string, options: PlanOptions): R
     probes: direction === "back" ? [] : ((deployment.probes ?? []) as readonly Probe[]),
     allowOlder: direction === "back" || options.allowOlder === true,
   };
-  return { system: subject.system, request: { spec, targets, policy: policyOf(deployment, options) }, current, leftOut };
+  return { system: subject.system, driver: deployed.driver, request: { spec, targets, policy: policyOf(deployment, options) }, current, leftOut };
 }
 
 /** What the rollout is about: the system that it brings or, in a rollback, the one that nodes leave. */

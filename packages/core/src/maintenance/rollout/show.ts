@@ -105,6 +105,7 @@ export const RolloutPlanAnswer = named(
   "RolloutPlan",
   Schema.Struct({
     deployment: Text,
+    driver: SystemDriver,
     direction: Direction,
     system: Name,
     /** Null: no node needs a change. */
@@ -219,6 +220,7 @@ export function showPlan(world: World, name: string, options: PlanOptions): Roll
   const nodes = request.targets.map(({ node }) => node);
   return {
     deployment: name,
+    driver: plan.driver,
     direction: spec.direction,
     system: { id: plan.system, label: spec.label },
     digest: planned.digest,
