@@ -143,11 +143,14 @@ describe("the depot", { timeout: 300_000 }, () => {
     await expect.poll(() => says("bundle list"), patiently).toMatch(/1\.2 +2 .* 3 .*\n.*1\.1 +1 .* 1 /);
   });
 
-  it("takes a host back whose probe fails, and stops there", async () => {
+  it("lets a host go back by itself that is not confirmed, also without its agent, and stops there", async () => {
     await says(`bundle push ${await archive(third)}`);
-    await deploy('confirm_within = "20s"\nprobes = [{ command = ["sh", "-c", "echo the radio is deaf; exit 1"] }]');
-    const told = await says("rollout status masts --watch", exit.failed);
-    expect(told).toContain("the radio is deaf");
+    await deploy('confirm_within = "30s"\nprobes = [{ command = ["sh", "-c", "echo the radio is deaf; exit 1"] }]');
+    await expect.poll(() => says("rollout status masts"), patiently).toContain("the radio is deaf");
+    boxes["a"]!.stop();
+    await expect.poll(() => versions("a"), patiently).toBe("2");
+    boxes["a"]!.restartAgent();
+    await says("rollout status masts --watch", exit.failed);
     expect(versions("a", "b", "late")).toBe("2 2 2");
     expect(await says("bundle remove gnb:1.3 --yes", exit.rejected)).toContain("is the system of host-deployment masts");
   });

@@ -97,7 +97,13 @@ export function planRollout(world: World, name: string, options: PlanOptions): R
     probes: direction === "back" ? [] : ((deployment.probes ?? []) as readonly Probe[]),
     allowOlder: direction === "back" || options.allowOlder === true,
   };
-  return { system: subject.system, driver: deployed.driver, request: { spec, targets, policy: policyOf(deployment, options) }, current, leftOut };
+  return {
+    system: subject.system,
+    driver: deployed.driver,
+    request: { spec, targets, policy: policyOf(deployment, options) },
+    current,
+    leftOut,
+  };
 }
 
 /** What the rollout is about: the system that it brings or, in a rollback, the one that nodes leave. */

@@ -30,7 +30,8 @@ export type RunOptions = Omit<LauncherOptions, "root" | "launcherVersion" | "tru
 const driftKeptMs = 240_000;
 const inputsPollMs = 3_000;
 
-const fetchRke2Inputs = (..._: unknown[]): Promise<{ inputs: Inputs } | { waiting: string }> => Promise.resolve({ inputs: {} });
+const fetchRke2Inputs: (...given: unknown[]) => Promise<{ inputs: Inputs } | { waiting: string }> = () =>
+  Promise.resolve({ inputs: {} });
 const fetchNothing = () => Promise.resolve([]);
 
 const hosts = new WeakMap<RolePorts, RoleHost>();

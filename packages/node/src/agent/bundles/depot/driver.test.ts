@@ -1,0 +1,74 @@
+/** The driver `bundle` with the real launcher on a folder. depot.process.test.ts has it in a cluster. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import type { TestBundle } from "../../../host/role-bundle/testing/test-bundle.ts";
+import { idlePorts } from "../../../testing/test-agent.ts";
+import { emptyView } from "../../link/view.ts";
+import type { Call, DriverHost, OrderFor } from "../../maintenance/rollout/driver.ts";
+import { makeFakeRoot, signedBundle, testTrust } from "../testing/fake-root.ts";
+import { BundleDriver } from "./driver.ts";
+import { RoleHost } from "./role-host.ts";
+
+const { signal } = new AbortController();
+const call: Call = {
+  signal,
+  progress: () => undefined,
+  view: () => ({ ...emptyView, things: { "signers/current": testTrust } }),
+};
+
+const bundleOf = (sequence: number, owner = "root"): TestBundle =>
+  signedBundle({
+    sequence,
+    components: [{ kind: "files", settings: { files: [{ path: "/etc/v", owner }] }, files: { "etc/v": `${sequence}` } }],
+  });
+
+function orderOf({ id, index: { role, version }, signatures }: TestBundle): OrderFor<"bundle"> {
+  const system = { driver: "bundle", id, bundle: { role, version, indexBytes: 0, signatures } } as const;
+  return { system, activation: "switch", confirmWithinMs: 600_000, rollback: true, probes: [], allowOlder: false };
+}
+
+/** The host has had the versions 1 and 2. */
+async function hostWith(offered: TestBundle) {
+  const disk = makeFakeRoot();
+  const [{ root }, { clock }, folder] = [disk, idlePorts(), join(disk.root, "driver")];
+  for (const sequence of [1, 2]) await disk.launch("install", bundleOf(sequence));
+  mkdirSync(folder);
+  const access = () => ({ key: "", ca: "", certificate: "", addresses: [] });
+  const launcher = new RoleHost({ node: "a", root, version: "0.6.0", program: ["aetherd"], access, clock, signal });
+  launcher.open = () => Promise.resolve({ ...offered, fetched: { blobs: 0, bytes: 0 } });
+  const driver = new BundleDriver({ root, folder } as DriverHost, launcher);
+  const seen = async () => {
+    const { running, confirmed } = await driver.observe();
+    return `file ${disk.read("/etc/v")}, runs ${running.label}, confirmed ${confirmed.label}`;
+  };
+  return { driver, seen, order: orderOf(offered) };
+}
+
+it("goes back one version, however often the activation and the way back are repeated", async () => {
+  const { driver, seen, order } = await hostWith(bundleOf(3));
+  const wayBack = await driver.wayBack(order);
+  await driver.activate(order, call);
+  await driver.activate(order, call);
+  expect(await seen()).toBe("file 3, runs gnb:1.3, confirmed gnb:1.2");
+  expect(await driver.wayBack(order)).toEqual(wayBack);
+  expect(wayBack.words).toEqual(["aetherd", "bundle", "rollback", "--to", bundleOf(2).id]);
+  await driver.revert(order, call);
+  await driver.revert(order, call);
+  expect(await seen()).toBe("file 2, runs gnb:1.2, confirmed gnb:1.2");
+});
+
+it("goes no further back after an installation that has undone itself, and tells its steps", async () => {
+  const { driver, seen, order } = await hostWith(bundleOf(3, "nobody-here"));
+  await expect(driver.activate(order, call)).rejects.toThrow("nobody-here");
+  expect((await driver.inspectTrial()).evidence[0]?.text).toContain("install: failed");
+  await driver.revert(order, call);
+  expect(await seen()).toBe("file 2, runs gnb:1.2, confirmed gnb:1.2");
+});
+
+it("refuses an older bundle unless that is allowed, and any once the cluster has no signers", async () => {
+  const { driver, order } = await hostWith(bundleOf(1));
+  await expect(driver.check(order, call)).rejects.toThrow("is older than the installed");
+  await expect(driver.check({ ...order, allowOlder: true }, call)).resolves.toMatchObject({ fetchBytes: 0 });
+  await expect(driver.check({ ...order, allowOlder: true }, { ...call, view: () => emptyView })).rejects.toThrow("no signers");
+});
