@@ -10,6 +10,7 @@ import type { Inputs } from "../launcher/inputs.ts";
 import type { LauncherOptions } from "../launcher/launch.ts";
 import { runLauncher } from "../launcher/run.ts";
 import { readInstalled, type Installed } from "../launcher/state.ts";
+import { fetchRke2Inputs } from "../rke2-inputs.ts";
 import { openOffer, type DepotSource } from "./member-source.ts";
 
 export type RolePorts = Pick<
@@ -30,8 +31,6 @@ export type RunOptions = Omit<LauncherOptions, "root" | "launcherVersion" | "tru
 const driftKeptMs = 240_000;
 const inputsPollMs = 3_000;
 
-const fetchRke2Inputs: (...given: unknown[]) => Promise<{ inputs: Inputs } | { waiting: string }> = () =>
-  Promise.resolve({ inputs: {} });
 const fetchNothing = () => Promise.resolve([]);
 
 const hosts = new WeakMap<RolePorts, RoleHost>();
