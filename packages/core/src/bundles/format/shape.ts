@@ -52,8 +52,10 @@ export const formatFault = ({ path, message }: Fault): string => `${formatPath(p
 export const scalar = <A>(rule: string, convert: (value: unknown) => A | undefined): Shape<A> => ({
   read(value, path, faults) {
     const converted = value === undefined ? undefined : convert(value);
-    if (converted === undefined)
-      faults.push({ path, message: value === undefined ? `is missing: it must be ${rule}` : `must be ${rule}` });
+    if (converted !== undefined) return converted;
+    const needsNoQuotes = typeof value === "string" && convert(new Unquoted(value)) !== undefined;
+    const message = value === undefined ? `is missing: it must be ${rule}` : `must be ${rule}`;
+    faults.push({ path, message, ...(needsNoQuotes && { hint: "write it without quotes" }) });
     return converted as A;
   },
 });
@@ -113,6 +115,9 @@ export const refused = (why: string, hint: string): Shape<undefined> => ({
   read: (value, path, faults) => void (value !== undefined && faults.push({ path, message: `is not supported: ${why}`, hint })),
 });
 
+/** Beyond this, unknown keys are no longer told: finding the nearest known one for a million of them would take minutes. */
+const faultsMax = 1_000;
+
 const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> => isRecord(value) && !(value instanceof Unquoted);
 const mapping = scalar("a mapping of keys to values", (value) => (isMapping(value) ? value : undefined));
 
@@ -124,7 +129,7 @@ export const record = <F extends Fields>(keys: F): Shape<RecordOf<F>> => ({
     if (!isMapping(value)) return written as RecordOf<F>;
     const known = Object.keys(keys);
     const misspelt = Object.keys(written).flatMap((name) => {
-      if (known.includes(name)) return [];
+      if (known.includes(name) || faults.length > faultsMax) return [];
       const meant = nearest(name.slice(0, 80).toLowerCase(), known);
       const hint = meant === undefined ? `write one of ${known.join(", ")}` : `did you mean ${meant}?`;
       faults.push({ path: [...path, name], message: "is not a known key", hint });

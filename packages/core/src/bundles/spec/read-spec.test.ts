@@ -20,6 +20,7 @@ describe("a role's spec", () => {
     const target = { os: { id: "debian", codename: "bookworm" }, architecture: "amd64" };
     expect(read(head)).toMatchObject({ name: "gnb", sequence: 1_010_000_000, target, spec: { bundle_version: "1.10" } });
     expect(read(head.replace("1.10", '"2026.05.27.1"')).sequence).toBe(2_026_005_027_001);
+    expect(read(head.replace("1.10", "0.0.0-dev")).sequence).toBe(1);
     expect(read(`${head.replace("1.10", "spring")}role: edge\nsequence: 7`, "My Spec")).toMatchObject({
       name: "edge",
       sequence: 7,
@@ -88,6 +89,9 @@ templates_dir: b`),
     ["a password in a URL", head.replace("}", ", mirror: 'http://a:b@c/d'}"), "without a password"],
     ["an alias in itself", `${head}debs: &a [*a]`, "32 levels"],
     ["an unknown alias", `${head}debs: *a`, "anchor"],
+    ["a number in quotes", head.replace("2", '"2"'), "without quotes"],
+    ["a no-break space", head.replace(" ", "\u00A0"), "no-break spaces"],
+    ["too many words", `debs: [${"a,".repeat(200_000)}]`, "more than 50000 words"],
     ["__proto__", `${head}__proto__: {a: b}`, "__proto__ is not a known key"],
     [
       "aliases that multiply",

@@ -1,5 +1,5 @@
 /** Reads a role's spec from YAML, with all of its errors at once (docs/reference/role-bundle-spec.md). */
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Document, type Node } from "yaml";
+import { isAlias, isMap, isScalar, isSeq, Lexer, LineCounter, parseDocument, visit, type Document, type Node } from "yaml";
 import { isRecord } from "../../kernel/json.ts";
 import { roleName } from "../format/parse-index.ts";
 import type { Requirements } from "../format/role-index.ts";
@@ -23,10 +23,14 @@ export interface SpecError {
   readonly hint?: string | undefined;
 }
 
-const limits = { errors: 100, values: 100_000, depth: 32 } as const;
+const limits = { errors: 100, tokens: 50_000, values: 100_000, depth: 32 } as const;
 
 /** `fileName`: without its ending. It is the role's name unless the spec has the key `role`. */
 export function readSpec(text: string, fileName: string): Role | { readonly errors: readonly SpecError[] } {
+  if (isTooLong(text)) {
+    const hint = "a folder as the source of files takes one entry";
+    return { errors: [{ line: 1, column: 1, message: `it has more than ${limits.tokens} words and signs`, hint }] };
+  }
   const lines = new LineCounter();
   // Without a schema no value is converted: see `Unquoted`. yaml's own check of repeated keys takes quadratic time.
   const document = parseDocument(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
@@ -40,7 +44,8 @@ export function readSpec(text: string, fileName: string): Role | { readonly erro
   const [syntax] = [...document.errors, ...document.warnings];
   if (syntax !== undefined) {
     const why = syntax.code === "MULTIPLE_DOCS" ? "a second document starts here, and a file holds one role" : syntax.message;
-    return refuse([{ offset: syntax.pos[0], message: `the YAML cannot be read: ${why}` }]);
+    const hint = text.includes("\u00A0") ? "the file has no-break spaces, as from a web page: type plain ones" : undefined;
+    return refuse([{ offset: syntax.pos[0], message: `the YAML cannot be read: ${why}`, hint }]);
   }
   const faults: Fault[] = [];
   const tree = toTree(document, faults);
@@ -51,6 +56,13 @@ export function readSpec(text: string, fileName: string): Role | { readonly erro
       .slice(0, 10 * limits.errors)
       .map((fault) => ({ offset: offsetOf(document, fault.path), message: formatFault(fault), hint: fault.hint })),
   );
+}
+
+/** Asked before parsing, which takes seconds for a megabyte of short words. */
+function isTooLong(text: string): boolean {
+  let count = 0;
+  for (const token of new Lexer().lex(text)) if (/[^\s\p{Cc}]/u.test(token) && ++count > limits.tokens) return true;
+  return false;
 }
 
 function readRole(tree: unknown, fileName: string, faults: Fault[]): Role | undefined {
@@ -82,13 +94,19 @@ const tooLarge = Symbol("too large");
 /** Follows aliases and `<<`. An empty value is undefined, as if its key were left out. */
 function toTree(document: Document, faults: Fault[]): unknown {
   let room: number = limits.values;
-  const targets = new Map<unknown, Node | undefined>();
+  // In one pass: yaml's own `resolve` walks the whole document for each alias.
+  const [anchors, targets] = [new Map<string, Node>(), new Map<Node, Node | undefined>()];
+  visit(document, {
+    Node(_, node) {
+      if (isAlias(node)) targets.set(node, anchors.get(node.source));
+      else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+    },
+  });
   const convert = (node: unknown, path: Path): unknown => {
     // Aliases multiply, and may name what holds them.
-    if (path.length > limits.depth || targets.size > 1_000) room = 0;
+    if (path.length > limits.depth) room = 0;
     if (--room < 0) return undefined;
     if (isAlias(node)) {
-      if (!targets.has(node)) targets.set(node, node.resolve(document));
       if (targets.get(node) === undefined) faults.push({ path, message: "names an anchor that is not set above it" });
       return convert(targets.get(node), path);
     }
@@ -117,7 +135,7 @@ function toTree(document: Document, faults: Fault[]): unknown {
   };
   const tree = convert(document.contents, []);
   if (room >= 0) return tree;
-  faults.push({ path: [], message: `has more than ${limits.values} values, ${limits.depth} levels or 1000 aliases` });
+  faults.push({ path: [], message: `has more than ${limits.values} values or ${limits.depth} levels` });
   return tooLarge;
 }
 
