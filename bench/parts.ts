@@ -4,6 +4,7 @@ import { measureAuctions } from "./auctions/measure.ts";
 import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
 import { measureArchive } from "./bundles/archive.ts";
+import { measurePulls } from "./bundles/pulls.ts";
 import { measureClouds } from "./clouds.ts";
 import { measureDashboard } from "./dashboard/measure.ts";
 import { measureDeploy } from "./deploy/measure.ts";
@@ -186,11 +187,11 @@ export const parts: readonly Part[] = [
   }),
   part({
     name: "bundles",
-    about: "a role bundle of 3 GiB beside tar, zstd and sha256sum (needs zstd, GNU time and 12 GiB of disk)",
-    minutes: 7,
-    quickMinutes: 0.5,
+    about: "a role bundle of 3 GiB beside tar, zstd and sha256sum; 300 agents pull one (needs zstd, GNU time, 12 GiB of disk)",
+    minutes: 12,
+    quickMinutes: 1.5,
     scene: null,
-    measure: async (stage) => ({ archive: await measureArchive(stage) }),
+    measure: async (stage) => ({ archive: await measureArchive(stage), pulls: await measurePulls(stage) }),
   }),
   part({
     name: "deploy",

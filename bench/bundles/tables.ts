@@ -2,6 +2,7 @@
 import { atMost, targetsTable } from "../goals.ts";
 import { fixed, markdown } from "../markdown.ts";
 import { highest, median, sum } from "../statistics.ts";
+import type { PullFigures } from "./pulls.ts";
 
 const phases = ["build", "verify", "stage"] as const;
 export type Phases<A> = Readonly<Record<(typeof phases)[number], A>>;
@@ -21,9 +22,10 @@ export interface ArchiveFigures {
 
 export interface BundlesData {
   readonly archive: ArchiveFigures;
+  readonly pulls?: PullFigures;
 }
 
-export function bundlesBlock({ archive: { dataMiB, ours, byHand } }: BundlesData): string {
+export function bundlesBlock({ archive: { dataMiB, ours, byHand }, pulls }: BundlesData): string {
   const total = (rounds: typeof ours): number => median(rounds.map((round) => sum(phases.map((phase) => round[phase].seconds))));
   const peakMiB = (phase: keyof Phases<Cost>): number => highest(ours.map((round) => round[phase].peakMiB));
   const goals = [
@@ -34,6 +36,8 @@ export function bundlesBlock({ archive: { dataMiB, ours, byHand } }: BundlesData
       "×",
     ),
     atMost("the memory for that", highest(phases.map(peakMiB)), 200, " MiB"),
+    atMost("elections while agents pull a role bundle", pulls?.elections ?? NaN, 0, ""),
+    atMost("leases that lapse meanwhile", pulls?.leasesLapsed ?? NaN, 0, ""),
   ];
   const rows = phases.map((phase) => [
     phase,
@@ -43,5 +47,9 @@ export function bundlesBlock({ archive: { dataMiB, ours, byHand } }: BundlesData
     fixed(peakMiB(phase), 0),
   ]);
   const titles = [`median of ${ours.length}`, "Aether, s", "by hand, s", "Aether, CPU s", "by hand, CPU s", "Aether, most MiB"];
-  return [targetsTable(goals), markdown([titles, ...rows])].join("\n\n");
+  return [targetsTable(goals), markdown([titles, ...rows]), ...(pulls ? [formatPulls(pulls)] : [])].join("\n\n");
 }
+
+const formatPulls = ({ agents, bytes, ms, cpuMs, failures, commitMs }: PullFigures): string =>
+  `${agents} agents pulled ${fixed(bytes / 2 ** 20, 0)} MiB each in ${fixed(ms / 1_000, 1)} s, with ${failures} repeated attempts. ` +
+  `The members took ${fixed(cpuMs / 1_000, 1)} s of CPU, and the slowest commit meanwhile ${fixed(commitMs.slowest, 0)} ms.`;
