@@ -1,6 +1,7 @@
 /** Shrinks a run that broke a rule to a smaller one that still breaks it: first fewer kinds of faults, then less time. */
 import type { RunReport } from "./run-report.ts";
 import { faultKinds, type RunOptions } from "./plan/plan.ts";
+import { givenFlags } from "./plan/run-flags.ts";
 
 /** The phase with faults is not made shorter than this. */
 const shortestMs = 250;
@@ -37,37 +38,8 @@ export async function shrink(
 }
 
 /** The one command that repeats this run. */
-export function commandFor({
-  seed,
-  forMs,
-  without = [],
-  defect,
-  mixed,
-  agents,
-  workloads,
-  fences,
-  deployments,
-  alerts,
-  machines,
-  rollouts,
-  migrations,
-  outages,
-  everything,
-  short,
-}: RunOptions): string {
-  const parts = [`npm run sim -- --seed ${seed}`];
-  if (mixed === true) parts.push("--mixed");
-  if (agents === true) parts.push("--agents");
-  if (workloads === true) parts.push("--workloads");
-  if (fences === true) parts.push("--fences");
-  if (deployments === true) parts.push("--deployments");
-  if (alerts === true) parts.push("--alerts");
-  if (machines === true) parts.push("--machines");
-  if (rollouts === true) parts.push("--rollouts");
-  if (migrations === true) parts.push("--migrations");
-  if (outages === true) parts.push("--outages");
-  if (everything === true) parts.push("--everything");
-  if (short === true) parts.push("--short");
+export function commandFor({ seed, forMs, without = [], defect, ...flags }: RunOptions): string {
+  const parts = [`npm run sim -- --seed ${seed}`, ...Object.keys(givenFlags(flags)).map((name) => `--${name}`)];
   if (forMs !== undefined) parts.push(`--for ${forMs}`);
   if (without.length > 0) parts.push(`--without ${without.join()}`);
   if (defect !== undefined) parts.push(`--defect ${defect}`);

@@ -6,6 +6,7 @@ import { simulate } from "./simulation.ts";
 import { readRegression, writeRegression } from "./regressions.ts";
 import { readCommit } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
+import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run sim -- --seed N
                    [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
@@ -52,18 +53,7 @@ function parse(): Options {
       pin: { type: "string" },
       found: { type: "string", default: "" },
       timeline: { type: "boolean", default: false },
-      mixed: { type: "boolean", default: false },
-      agents: { type: "boolean", default: false },
-      workloads: { type: "boolean", default: false },
-      fences: { type: "boolean", default: false },
-      deployments: { type: "boolean", default: false },
-      alerts: { type: "boolean", default: false },
-      machines: { type: "boolean", default: false },
-      rollouts: { type: "boolean", default: false },
-      migrations: { type: "boolean", default: false },
-      outages: { type: "boolean", default: false },
-      everything: { type: "boolean", default: false },
-      short: { type: "boolean", default: false },
+      ...runFlagOptions,
       for: { type: "string" },
       without: { type: "string", default: "" },
       defect: { type: "string" },
@@ -74,33 +64,16 @@ function parse(): Options {
   const without = values.without.split(",").filter((kind) => kind !== "");
   const forMs = values.for === undefined ? undefined : Number(values.for);
   if ((values.seed === undefined) === (plan === undefined)) throw new Error("say --seed or --plan");
-  const { agents, workloads, fences, deployments, alerts, machines, rollouts, migrations, outages, everything } = values;
-  if (
-    values.mixed &&
-    (agents || workloads || fences || deployments || alerts || machines || rollouts || migrations || outages || everything)
-  )
-    throw new Error("say --mixed alone: the first release has no agents");
-  if (values.short && !everything) throw new Error("--short goes with --everything");
+  checkRunFlags(values);
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error("--seed takes a whole number");
   if (forMs !== undefined && !(forMs >= 0)) throw new Error("--for takes milliseconds");
   for (const kind of without) if (!faultKinds.includes(kind as FaultKind)) throw new Error(`no fault is called ${kind}`);
   if (values.defect !== undefined && !defects.includes(values.defect as Defect))
     throw new Error(`no defect is called ${values.defect}`);
-  // A flag that is not given is left out, not passed as false: for `agents` and `workloads` the seed then decides.
   const simulation = {
     seed,
     mixed: values.mixed,
-    ...(values.agents ? { agents: true } : {}),
-    ...(values.workloads ? { workloads: true } : {}),
-    ...(values.fences ? { fences: true } : {}),
-    ...(values.deployments ? { deployments: true } : {}),
-    ...(values.alerts ? { alerts: true } : {}),
-    ...(values.machines ? { machines: true } : {}),
-    ...(rollouts ? { rollouts } : {}),
-    ...(migrations ? { migrations } : {}),
-    ...(outages ? { outages } : {}),
-    ...(everything ? { everything } : {}),
-    ...(values.short ? { short: true } : {}),
+    ...givenFlags(values),
     without: without as FaultKind[],
     ...(plan === undefined ? {} : { plan }),
     ...(forMs === undefined ? {} : { forMs }),

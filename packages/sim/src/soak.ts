@@ -11,6 +11,7 @@ import { commandFor, shrink } from "./shrink.ts";
 import { readCommit, machineLine, putRecord, readRecords, soakPage, soakRecords } from "./soak/record.ts";
 import { chooseRunOptions, Soak } from "./soak/soak.ts";
 import { runProgram } from "./program.ts";
+import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--runs N]
                        [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
@@ -49,55 +50,21 @@ function parse() {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;
   const options = { minutes: text, runs: text, from: text, cores: text, record: text, "keep-going": flag, page: flag };
-  const { values } = parseArgs({
-    options: {
-      ...options,
-      mixed: flag,
-      agents: flag,
-      workloads: flag,
-      fences: flag,
-      deployments: flag,
-      alerts: flag,
-      machines: flag,
-      rollouts: flag,
-      migrations: flag,
-      outages: flag,
-      everything: flag,
-      short: flag,
-      lives: text,
-    },
-  });
+  const { values } = parseArgs({ options: { ...options, ...runFlagOptions, lives: text } });
   if (values.lives !== undefined) values.runs ??= values.lives; // The flag was called --lives up to 0.2.0.
   const whole = (name: "runs" | "from" | "cores", least: number, most: number, otherwise: number): number => {
     const value = Number(values[name] ?? otherwise);
     if (value === otherwise || (Number.isSafeInteger(value) && value >= least && value <= most)) return value;
     throw new Error(`--${name} takes a whole number from ${least} to ${most}`);
   };
-  const { agents, workloads, fences, deployments, alerts, machines, rollouts, migrations, outages, everything } = values;
-  if (
-    values.mixed &&
-    (agents || workloads || fences || deployments || alerts || machines || rollouts || migrations || outages || everything)
-  )
-    throw new Error("say --mixed alone: the first release has no agents");
-  if (values.short && !everything) throw new Error("--short goes with --everything");
+  checkRunFlags(values);
   const minutes = Number(values.minutes ?? Infinity);
   if (!(minutes > 0)) throw new Error("--minutes takes a number above 0");
   const runs = whole("runs", 1, 1e12, Infinity);
   if (minutes === Infinity && runs === Infinity && !values.page) throw new Error("say --minutes or --runs");
   return {
     page: values.page,
-    mixed: values.mixed,
-    agents: values.agents,
-    workloads: values.workloads,
-    fences: values.fences,
-    deployments: values.deployments,
-    alerts: values.alerts,
-    machines: values.machines,
-    rollouts,
-    migrations,
-    outages,
-    everything,
-    short: values.short,
+    ...givenFlags(values),
     minutes,
     runs,
     from: whole("from", 0, 1e15, Date.now()),

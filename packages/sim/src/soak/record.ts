@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ifMissing, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { table } from "../page.ts";
 import { sumCounts } from "../counts.ts";
+import type { RunFlags } from "../plan/run-flags.ts";
 
 export const soakRecords = join(import.meta.dirname, "../../results/soak.json");
 
@@ -15,24 +16,7 @@ export interface BrokenRun {
   readonly message: string;
 }
 
-/** What all seeds of a soak run with. */
-export interface SoakProfiles {
-  /** Mixed versions. */
-  readonly mixed?: boolean;
-  readonly agents?: boolean;
-  readonly workloads?: boolean;
-  readonly fences?: boolean;
-  readonly deployments?: boolean;
-  readonly alerts?: boolean;
-  readonly machines?: boolean;
-  readonly rollouts?: boolean;
-  readonly migrations?: boolean;
-  readonly outages?: boolean;
-  readonly everything?: boolean;
-  readonly short?: boolean;
-}
-
-export interface SoakRecord extends SoakProfiles {
+export interface SoakRecord extends RunFlags {
   /** Identifies the soak by its start time. Its record is written again and again while it goes on. */
   readonly run: string;
   /** Commit id of what was simulated; "+" when files had been changed since. */
@@ -119,7 +103,7 @@ const faultNames: Readonly<Record<string, string>> = {
 const notFaults = new Set(["faults.steps"]);
 
 /** How many runs of the profile `everything`, in its short or its full form, broke no rule in this soak. */
-const soundOf = ({ everything, short = false, runs, broken }: SoakRecord, isShort: boolean): number =>
+const countPassed = ({ everything, short = false, runs, broken }: SoakRecord, isShort: boolean): number =>
   everything === true && short === isShort ? runs - broken.length : 0;
 
 /** The block "soak" of docs/evidence/trust.md. */
@@ -147,8 +131,8 @@ export function soakPage(records: readonly SoakRecord[]): string {
     ["entries applied", counts["history.applied"] ?? 0],
     ["elections won", counts["history.elections"] ?? 0],
     ["runs with the profile `fences`", total((record) => (record.fences === true ? record.runs : 0))],
-    ["sound runs with the profile `everything`, at full length", total((record) => soundOf(record, false))],
-    ["sound runs with the profile `everything`, in its short form", total((record) => soundOf(record, true))],
+    ["sound runs with the profile `everything`, at full length", total((record) => countPassed(record, false))],
+    ["sound runs with the profile `everything`, in its short form", total((record) => countPassed(record, true))],
     ["placements ended by a fence", counts["workloads.PlacementFenced"] ?? 0],
     ["client requests", asked],
     ["member states compared at the same index", counts["history.compared"] ?? 0],

@@ -3,10 +3,11 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { RunReport } from "../run-report.ts";
 import type { RunOptions } from "../plan/plan.ts";
-import { type BrokenRun, type SoakProfiles, type SoakRecord } from "./record.ts";
+import type { BrokenRun, SoakRecord } from "./record.ts";
 import { sumCounts } from "../counts.ts";
+import { givenFlags, type RunFlags } from "../plan/run-flags.ts";
 
-export interface SoakOptions extends SoakProfiles {
+export interface SoakOptions extends RunFlags {
   readonly from: number;
   /** Runs at a time. */
   readonly cores: number;
@@ -91,18 +92,7 @@ export class Soak {
     return {
       run: this.#startedAt,
       ...facts,
-      ...(this.#options.mixed === true ? { mixed: true } : {}),
-      ...(this.#options.agents === true ? { agents: true } : {}),
-      ...(this.#options.workloads === true ? { workloads: true } : {}),
-      ...(this.#options.fences === true ? { fences: true } : {}),
-      ...(this.#options.deployments === true ? { deployments: true } : {}),
-      ...(this.#options.alerts === true ? { alerts: true } : {}),
-      ...(this.#options.machines === true ? { machines: true } : {}),
-      ...(this.#options.rollouts === true ? { rollouts: true } : {}),
-      ...(this.#options.migrations === true ? { migrations: true } : {}),
-      ...(this.#options.outages === true ? { outages: true } : {}),
-      ...(this.#options.everything === true ? { everything: true } : {}),
-      ...(this.#options.short === true ? { short: true } : {}),
+      ...givenFlags(this.#options),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,
