@@ -6,7 +6,6 @@ import { agentFeatureLevelFirst } from "@aether/core/internal/cluster/agent-prot
 import { ForgetNode } from "@aether/core/internal/cluster/member/commands";
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
-import type { ScaleAnswer } from "@aether/core/internal/cluster/cluster/decide";
 import { isCloud, sizeMax, type Provider } from "@aether/core/internal/kernel/grammar";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { chooseAddresses, contextFor } from "../provision/identity.ts";
@@ -117,7 +116,7 @@ async function scaleMembers(s: Scaling, call: Invocation, size: number): Promise
     s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
   const request = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
   const { answer } = await clientOf(s.connection.api).cluster.scale(request);
-  for (const warning of (answer as Partial<ScaleAnswer> | undefined)?.warnings ?? []) s.shell.err(`note: ${warning}\n`);
+  for (const warning of answer.warnings) s.shell.err(`note: ${warning}\n`);
   const removed: string[] = [];
   const staying = await presentNodes(s);
   for (const name of await surplus(s, staying, size)) {

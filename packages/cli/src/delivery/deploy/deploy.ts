@@ -125,6 +125,5 @@ async function submit(
     force: call.switched("force"),
     dryRun,
   };
-  const written = await clientOf(connection.api).applications.deploy(name, once({ body }));
-  return written.answer as DeployPlan;
+  return (await clientOf(connection.api).applications.deploy(name, once({ body }))).answer;
 }

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
 import { Address, ClusterId, ClusterName, MemberId, NodeName, Size } from "../../kernel/fields.ts";
-import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
+import { consistency, Count, named, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { ScaleCluster } from "./commands.ts";
 import { numberFault } from "../setting/number-fault.ts";
@@ -90,7 +90,12 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
     summary: "Say how many members are wanted",
     description: "`answer` names the nodes to start, and how many are too many.",
     payload: ScaleRequest,
-    success: Written,
+    success: writtenWith({
+      size: Count,
+      expected: Schema.Array(Schema.Struct({ name: Schema.String, member: Count })),
+      surplus: Count,
+      warnings: Schema.Array(Schema.String),
+    }),
     command: (_world, { clusterName, payload }) => ScaleCluster.unparsed(clusterName, payload),
   }),
   bootstrap: route({

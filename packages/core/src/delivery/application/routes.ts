@@ -9,7 +9,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { serviceOf } from "../release/release.ts";
 import * as commands from "./commands.ts";
 import { noService } from "./service-rules.ts";
-import { DeploymentShown, DeploymentSummary, ServiceShown } from "./shapes.ts";
+import { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown } from "./shapes.ts";
 import { showDeployment, showService, summarise } from "./show.ts";
 import { services, visibleService } from "./state.ts";
 import { noDeployment } from "./steering-rules.ts";
@@ -28,6 +28,7 @@ export const applicationRoutes = routeGroup("applications", "The services that b
     description: "`answer` says for each service what is done, and names its deployment.",
     params: byName,
     payload: Schema.Struct(commands.deployFields),
+    success: writtenWith(DeployPlan.fields),
     command: (_world, { params, payload }) => commands.DeployApplication.unparsed(params.name, payload),
   }),
   list: route({
