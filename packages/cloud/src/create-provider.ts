@@ -79,13 +79,13 @@ export function createProvider(options: ProviderOptions): CloudProvider {
   const { settings, count = 1 } = options;
   const [zone = settings.region] = zonesOf(settings);
   const machine = buildMachineSpec(settings, { zone, size: settings.instanceType });
-  return makers[settings.provider](options, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort });
+  return factories[settings.provider](options, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort });
 }
 
 /** Makes one vendor's provider. `request` describes the machines that its preflight checks. */
-type Maker = (options: ProviderOptions, request: PreflightRequest<MachineSpec>) => CloudProvider;
+type Factory = (options: ProviderOptions, request: PreflightRequest<MachineSpec>) => CloudProvider;
 
-const makers: Readonly<Record<CloudSettings["provider"], Maker>> = {
+const factories: Readonly<Record<CloudSettings["provider"], Factory>> = {
   hetzner: ({ settings, cluster, env, seams, issuer }, request) => {
     const { HCLOUD_TOKEN: token = "" } = env;
     if (token === "") throw unauthenticated("hetzner", "the environment variable HCLOUD_TOKEN is not set");

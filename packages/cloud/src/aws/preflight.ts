@@ -43,7 +43,7 @@ export async function preflight(
     ...accountCheck(caller, account),
     skewCheck(caller, clock.now()),
   ];
-  // If the image does not resolve, the dry run gets the configured name. `offerChecks` judges the image by itself.
+  // If the image does not resolve, the dry run gets the configured name. `offerChecks` checks the image by itself.
   const ami = await images.resolve(machine.image, machine.size, signal).catch(refusalAsNull);
   // A dry run always answers with an error, even when it is permitted. `asked` turns a missing permission to read into a warning.
   const [create, offers, networks] = await Promise.all([

@@ -7,6 +7,7 @@ import { extractField, secretPathGrammar } from "../secrets/secret-field.ts";
 import { meaningOfCode } from "./errors.ts";
 import { fault } from "./failure.ts";
 import { batchMax, type SecretsManager, type StoredSecret } from "./secrets-manager.ts";
+import { keyOf } from "../secrets/named-secrets.ts";
 
 const op = "resolve secrets";
 /** Secrets read one by one (those with a version), and batches, at the same time. */
@@ -48,8 +49,6 @@ async function resolveAll(
   if (missing.length > 0) throw new CloudFailure(pickWorstError(missing));
   return read.flatMap((one) => ("error" in one ? [] : [one]));
 }
-
-const keyOf = ({ path, version }: SecretRef): string => (version === undefined ? path : `${path}@${version}`);
 
 /** Current versions in batches; a single one, and those of a given version, each by itself. */
 async function readAll(manager: SecretsManager, refs: readonly SecretRef[], signal: AbortSignal): Promise<Found> {

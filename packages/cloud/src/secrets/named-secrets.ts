@@ -65,7 +65,7 @@ async function resolveAll(vault: NamedVault, refs: readonly SecretRef[], signal:
 
 /** A missing permission is told before a missing secret, for it may be the reason. */
 const order: readonly CloudError["_tag"][] = ["Auth", "Invalid", "NotFound"];
-const keyOf = ({ path, version }: SecretRef): string => (version === undefined ? path : `${path}@${version}`);
+export const keyOf = ({ path, version }: SecretRef): string => (version === undefined ? path : `${path}@${version}`);
 
 function pathFault({ nameOf, nameGrammar, where, alphabet }: NamedVault, refs: readonly SecretRef[]): string | null {
   const paths = new Map<string, string>();

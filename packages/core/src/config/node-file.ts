@@ -60,7 +60,7 @@ export const NodeFile = Schema.Struct({
   seeds: Schema.Array(PeerAddress).check(Schema.isMaxLength(seedsMax, { expected: `at most ${seedsMax} seeds` })),
   /** Where this node dials instead of an address that a member advertises: behind NAT, or through a proxy. */
   routes: orDefault(Schema.Record(Address, Address).check(Schema.isMaxProperties(seedsMax)), {}),
-  /** Written only by a person, and wins over `routes` and the cluster's configuration: it mends a route while there is no quorum. */
+  /** Written only by a person, and wins over `routes` and the cluster's configuration: it repairs a route while there is no quorum. */
   routeOverrides: Schema.optionalKey(Schema.Record(Address, Address).check(Schema.isMaxProperties(seedsMax))),
   tls: Schema.Struct({ ca: Pem, certificate: Pem, key: Pem }),
   raft: orDefault(Raft, {}),

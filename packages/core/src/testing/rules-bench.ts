@@ -2,9 +2,8 @@
 import type { Command, DecideContext, Rejection } from "../kernel/command.ts";
 import type { DomainEvent, Identity } from "../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../kernel/plain-world.ts";
-import type { NodeRow } from "../cluster/member/state.ts";
+import { members as memberTable, type NodeRow } from "../cluster/member/state.ts";
 import { registry } from "../registry.ts";
-import { byName } from "../kernel/world.ts";
 
 export const operator: Identity = { name: "ops", role: "operator" };
 export const memberOf = (name: string): Identity => ({ name, role: "member" });
@@ -43,7 +42,7 @@ export class RulesBench {
   }
 
   node(name: string): NodeRow {
-    const row = this.world.get<NodeRow>(byName("node"), name)?.row;
+    const row = this.world.get(memberTable, name)?.row;
     if (row === undefined) throw new Error(`there is no node ${name}`);
     return row;
   }

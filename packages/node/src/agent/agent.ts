@@ -49,7 +49,7 @@ export class Agent {
   /** `#told` is the newest knowledge, and `#stored` is what has reached the disk. The agent acts only on `#stored`. */
   #told: Knowledge;
   #stored: Knowledge;
-  /** Since when it has been trying to store the same news. */
+  /** Since when it has been trying to store the same update. */
   #savingSince: number | null = null;
   #saveFault = "";
   /** The epoch (generation and log index) of this session's first view. A new session brings a new object, which `#answer` compares. */

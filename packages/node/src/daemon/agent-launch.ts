@@ -6,7 +6,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bootClock } from "../agent/boot-clock.ts";
 import { askAgent } from "../agent/control.ts";
 import { AgentFault } from "../agent/host.ts";
-import { AgentTrialJudge } from "../agent/maintenance/upgrade/trial-judge.ts";
+import { AgentTrialEvaluator } from "../agent/maintenance/upgrade/trial-evaluator.ts";
 import type { Log } from "../base/process/log.ts";
 import { releaseToRun, type AgentPrograms } from "../cluster/upgrade/agent-programs.ts";
 import { nothingSelected, type Selection, type Trial } from "../cluster/upgrade/folder.ts";
@@ -77,9 +77,12 @@ async function supervise(
   trial: Trial,
 ): Promise<void> {
   const clock = bootClock();
-  const rules = new AgentTrialJudge(trial.id, trial.contact ?? { heardAt: clock.now(), hasReported: false, needsLease: true });
+  const rules = new AgentTrialEvaluator(
+    trial.id,
+    trial.contact ?? { heardAt: clock.now(), hasReported: false, needsLease: true },
+  );
   const ask = () => Promise.race([askAgent(dataDir, { t: "status" }), sleep(askMs, null)]);
-  const judge = { look: async () => rules.judge(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
+  const judge = { look: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
   const commandLine = await programs.commandLineOf(trial.id);
   return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, judge }, selection, trial);
 }

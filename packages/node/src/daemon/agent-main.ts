@@ -103,10 +103,10 @@ async function runSelected(folder: AgentFolder, env: NodeJS.ProcessEnv, memberFo
   return runAgent(folder, settings, { log, memberFolder, releases, readLog: (from, limit) => tail.read(from, limit) });
 }
 
-type Surroundings = Pick<AgentHost, "log" | "readLog" | "memberFolder"> & { readonly releases: AgentReleaseFolder };
+type ProcessParts = Pick<AgentHost, "log" | "readLog" | "memberFolder"> & { readonly releases: AgentReleaseFolder };
 
-async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, surroundings: Surroundings): Promise<ExitCode> {
-  const { log, releases } = surroundings;
+async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processParts: ProcessParts): Promise<ExitCode> {
+  const { log, releases } = processParts;
   const addresses = checkedAddresses(env["AETHER_JOIN"] ?? "");
   const workloadHost = given(env["AETHER_WORKLOAD_HOST"]);
   if (workloadHost !== undefined && (isIP(workloadHost) === 0 || workloadHost.includes("%")))
@@ -129,7 +129,7 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, surrounding
   if (!Number.isInteger(dnsPort) || dnsPort < 1 || dnsPort > 65_535)
     throw new AgentFault("configuration", "AETHER_DNS_PORT is no port", "use a number from 1 to 65535, such as 10053");
   const agent = new AgentProcess(
-    { ...surroundings, version, workloadHost, watchdog, reboot, root: given(env["AETHER_ROOT"]), upstreams, dnsPort },
+    { ...processParts, version, workloadHost, watchdog, reboot, root: given(env["AETHER_ROOT"]), upstreams, dnsPort },
     folder,
     addresses,
   );
@@ -142,7 +142,7 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, surrounding
   // An outcome that is no word is the cluster's refusal of the join.
   if (typeof outcome !== "string") return refuse(outcome, exitCodes.notEnrolled);
   if (outcome === "stopped" && !isSignalled) {
-    // The agent has stopped for an upgrade. `become` starts this program anew in the same process, and returns only with why it could not.
+    // The agent has stopped for an upgrade. `become` restarts this program in the same process, and returns only with why it could not.
     if (releases.hasPreparedTrial)
       return refuse({ message: become(ownCommandLine()), hint: "start the agent again" }, exitCodes.restart);
     // A stop over the agent's socket also ends the trial's supervisor, which would otherwise start the previous release.

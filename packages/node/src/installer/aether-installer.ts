@@ -9,7 +9,7 @@ import { InstallClient } from "./client.ts";
 import { Cluster } from "./cluster.ts";
 import { consoleLine, openConsole } from "./console.ts";
 import { faultText } from "./fault.ts";
-import { networkKeeper } from "./network/bring-up.ts";
+import { createNicActivator } from "./network/bring-up.ts";
 import { Neighbours } from "./network/neighbours.ts";
 import { followOrders } from "./orders.ts";
 import { readOrigin, unknownOrigin } from "./origin.ts";
@@ -27,7 +27,7 @@ async function run(settings: Settings): Promise<void> {
   const { serial, uuid, macs } = machineIdentity(box.root);
   screen.say(`installer on serial ${serial ?? "none"}, UUID ${uuid ?? "none"}, MAC ${macs.join(" ") || "none"}`);
   const neighbours = new Neighbours(box, settings.lldpSeconds);
-  const newNics = networkKeeper(box, settings.network, (line) => screen.say(line));
+  const newNics = createNicActivator(box, settings.network, (line) => screen.say(line));
   const keepNetwork = async (): Promise<void> => neighbours.listen(await newNics());
   const unread = (error: unknown) => (screen.say(`the boot medium cannot be read: ${faultText(error)}`), unknownOrigin);
   const [origin] = await Promise.all([readOrigin(box).catch(unread), keepNetwork()]);

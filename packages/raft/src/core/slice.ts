@@ -18,7 +18,7 @@ export function checkSlice(leaderTerm: Term, prev: EntryId, entries: readonly En
   return term > leaderTerm ? `term ${term} is beyond the leader's term ${leaderTerm}` : null;
 }
 
-/** The only maker of a {@link LogSlice}. Throws {@link Broken} when the parts do not fit, which only a defect of ours can cause. */
+/** The only constructor of a {@link LogSlice}. Throws {@link Broken} when the parts do not fit, which only a defect of ours can cause. */
 export function logSlice(leaderTerm: Term, prev: EntryId, entries: readonly Entry[]): LogSlice {
   const wrong = checkSlice(leaderTerm, prev, entries);
   if (wrong !== null) throw new Broken(`A3 a log slice is contiguous and its terms never fall: ${wrong}`);

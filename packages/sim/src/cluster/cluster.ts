@@ -307,7 +307,7 @@ export class Cluster {
     return all;
   }
 
-  /** Would every such membership still have a quorum on sound disks, were it not for these nodes? */
+  /** Would every such membership still have a quorum on healthy disks, were it not for these nodes? */
   sparesQuorum(lost: ReadonlySet<SimNode>): boolean {
     const intact = new Set(this.nodes.flatMap((node) => (lost.has(node) || node.mayBeLost ? [] : [node.member])));
     return this.memberships().every((membership) => isQuorum(membership, (id) => intact.has(id)));

@@ -147,7 +147,7 @@ export class LivenessCheck {
     });
   }
 
-  /** Records a due. If its cause has recurred at least one check later, the count begins anew, and the due is enforced from then on. */
+  /** Records a due. If its cause has recurred at least one check later, the count restarts, and the due is enforced from then on. */
   #owe({ process }: SimNode, name: string, due: Due): void {
     if (process === null) return;
     let dues = this.#due.get(process);

@@ -29,9 +29,9 @@ const farFutureMs = Date.UTC(2200, 0);
 
 /** Gives settings an index and due times, which the product's have not: they are the rows that change most, and that restores replace. */
 export function withIndexedSettings(rules: Registry): Registry {
-  const textOf = (row: unknown): string => JSON.stringify((row as SettingRow).value);
-  const indexes = { ending: (row: unknown) => textOf(row).slice(-2).split("") };
-  const due = (row: unknown): number | null => (textOf(row).includes("7") ? null : farFutureMs + textOf(row).length);
+  const formatValue = (row: unknown): string => JSON.stringify((row as SettingRow).value);
+  const indexes = { ending: (row: unknown) => formatValue(row).slice(-2).split("") };
+  const due = (row: unknown): number | null => (formatValue(row).includes("7") ? null : farFutureMs + formatValue(row).length);
   return makeRegistry(rules.nouns.map((noun) => (noun.name === "setting" ? { ...noun, indexes, due } : noun)));
 }
 

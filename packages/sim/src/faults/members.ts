@@ -69,7 +69,7 @@ export class MemberFaultInjector {
   }
 
   /**
-   * A node is to leave for good, with or without force, if sound disks are a quorum of those that stay. The rules may refuse; who has
+   * A node is to leave for good, with or without force, if healthy disks are a quorum of those that stay. The rules may refuse; who has
    * been refused stays.
    */
   leave(): void {
@@ -89,7 +89,7 @@ export class MemberFaultInjector {
 
   /**
    * Two voters become learners in one step, or one does while learners become voters: that takes a joint membership. What the
-   * rows want is restored by the membership controller. Only while every disk is sound, for a few of them may then decide alone.
+   * rows want is restored by the membership controller. Only while every disk is healthy, for a few of them may then decide alone.
    */
   changeSeveral(): void {
     const { nodes, history, world } = this.#cluster;

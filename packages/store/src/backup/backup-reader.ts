@@ -115,7 +115,7 @@ export class BackupReader {
 
   /**
    * Recomputes the hash of every object of the commit (the newest, if left out), and reads every file. Never rejects over damage. `onThing`
-   * gets each thing's desired state as it is read, which may be used only if the result is sound.
+   * gets each thing's desired state as it is read, which may be used only if the result is intact.
    */
   async verify(commit?: Oid, onThing?: (thing: WantedThing) => void): Promise<Verified> {
     return verifyCommit(this.repository, this.registry, commit, this.steps(), onThing);

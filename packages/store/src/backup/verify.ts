@@ -20,7 +20,7 @@ import { faultsMax, type FileFault, type Verified } from "./types.ts";
 
 /**
  * Rejects with NoSuchCommit when there is nothing to be verified. `onThing` gets each thing's desired ("wanted") state as it is read, in
- * this registry's version. The caller may use what it got only if the result is sound.
+ * this registry's version. The caller may use what it got only if the result is intact.
  */
 export async function verifyCommit(
   repository: Repository,

@@ -182,7 +182,7 @@ export class Repository {
   /** Rejects with {@link ObjectDamaged} when it is altered or not there. */
   async read(oid: Oid): Promise<GitObject> {
     // a pack that was open may be gone: git has packed again
-    const found = (await this.find(oid).catch(orMissing)) ?? (await this.findAnew(oid));
+    const found = (await this.find(oid).catch(orMissing)) ?? (await this.findAgain(oid));
     if (found !== null) return found;
     const broken = [...this.broken.keys()].join(", ");
     throw new ObjectDamaged(`object ${oid} is missing${broken === "" ? "" : `, or in what cannot be read: ${broken}`}`);
@@ -290,7 +290,7 @@ export class Repository {
   }
 
   /** After git packed again, or another process wrote. */
-  private async findAnew(oid: Oid): Promise<GitObject | null> {
+  private async findAgain(oid: Oid): Promise<GitObject | null> {
     for (let tries = 1; ; tries++) {
       await this.refresh();
       try {

@@ -20,7 +20,7 @@ interface Roles {
   readonly entrances?: readonly string[];
 }
 
-/** An entrance that does not serve, or that a firewall hides, is a warning: the cluster is made, and another command mends that. */
+/** An entrance that does not serve, or that a firewall hides, is a warning: the cluster is made, and another command fixes that. */
 export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identity): Promise<Roles> {
   const { agents, entrances } = memberRolesIn(b.plan.configuration);
   // What an operator has drained or closed in a finished cluster is not waited for.

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { registry } from "@aether/core/internal/registry";
 import { readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { members } from "@aether/core/internal/cluster/member/state";
-import { byName } from "@aether/core/internal/kernel/world";
+import { settings as settingTable } from "@aether/core/internal/cluster/setting/state";
 import type { Api } from "../../base/context/api.ts";
 import { nounsOfThePlace, nounsRead, readWorld } from "./new-world.ts";
 
@@ -17,9 +17,9 @@ describe("the world that a backup is restored into", () => {
     const settings = [{ key: "cpu_warning", value: 0.75, description: "share", version: 1, index: 3, at: 1_000 }];
     const api = { bytes: () => Promise.resolve([Buffer.from(JSON.stringify({ index: 3, settings }))]) } as unknown as Api;
     const world = await readWorld(api);
-    const stored = world.get(byName("setting"), "cpu_warning");
-    expect([...world.all(byName("setting"))]).toEqual([stored]);
+    const stored = world.get(settingTable, "cpu_warning");
+    expect([...world.all(settingTable)]).toEqual([stored]);
     expect(registry.noun("setting")?.backup?.wanted(stored?.row)).toEqual({ value: 0.75, description: "share" });
-    expect([world.count(byName("setting")), world.count(members), world.get(byName("setting"), "x")]).toEqual([1, 0, undefined]);
+    expect([world.count(settingTable), world.count(members), world.get(settingTable, "x")]).toEqual([1, 0, undefined]);
   });
 });

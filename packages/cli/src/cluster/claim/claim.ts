@@ -1,5 +1,4 @@
 /** `aether cluster claim HOST`. The private key is made here, and never leaves this computer. */
-import { generateKeyPairSync } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
@@ -7,6 +6,7 @@ import { claimPort } from "@aether/core/internal/bundles/claim/management-host";
 import { withPort } from "@aether/core/internal/config/hosts-section";
 import { sendClaim, type ClaimFault } from "@aether/node/internal/bundles/claim/claimant";
 import { parseCode } from "@aether/node/internal/bundles/claim/code";
+import { makeKeyPair } from "@aether/node/internal/agent/link/keys";
 import { parseAccess, renderAccess } from "../../base/context/access-file.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
@@ -44,11 +44,7 @@ export const run: Run = async (call, shell) => {
     throw usage(`${JSON.stringify(call.arg("host"))} is no address`, "give the one that the host's console shows");
   const name = checkedName(call.text("operator") ?? ownName(shell.env), "--operator");
   const [code, withinMs] = [await readCode(call, shell), Math.min(Math.ceil(call.duration("timeout") ?? 120_000), 3_600_000)];
-  const { publicKey, privateKey: key } = generateKeyPairSync("ec", {
-    namedCurve: "P-256",
-    publicKeyEncoding: { type: "spki", format: "pem" },
-    privateKeyEncoding: { type: "pkcs8", format: "pem" },
-  });
+  const { publicKey, privateKey: key } = makeKeyPair();
   const outcome = await sendClaim(address, code, { name, publicKey }, AbortSignal.timeout(withinMs));
   if ("fault" in outcome) {
     const [exitCode, words, hint] = failures[outcome.fault];

@@ -8,7 +8,7 @@ import { waitFor } from "../../base/terminal/wait.ts";
 const everyMs = 200;
 const hint = "it goes on without you: aether cluster status";
 
-/** Resolves when the node is on duty. A refusal that no further try will mend ends the wait with the vendor's own words. */
+/** Resolves when the node is on duty. A refusal that no further try will resolve ends the wait with the vendor's own words. */
 export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "say">, name: string): Promise<void> {
   const { api } = s.connection;
   await waitFor({ what: `${name} is on duty`, withinMs: s.withinMs, everyMs, say: s.say, hint }, () =>

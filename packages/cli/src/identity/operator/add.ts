@@ -1,7 +1,8 @@
 import { qualified } from "@aether/core/internal/kernel/tenancy";
 import { daysMax } from "@aether/core/internal/kernel/person";
-import { generateKeyPairSync, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { makeKeyPair } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once } from "../../base/context/api.ts";
 import { importHint, writeAccess } from "../../base/context/access-file.ts";
 import { connect } from "../../base/context/connection.ts";
@@ -23,11 +24,7 @@ export const run: Run = async (call, shell) => {
   const { context, api } = connection;
   const file = homePath(call.text("file") ?? `${name}-${context.cluster.name}.pem`);
   const { index, certificate } = await writeAccess(file, shell, async () => {
-    const { publicKey, privateKey: key } = generateKeyPairSync("ec", {
-      namedCurve: "P-256",
-      publicKeyEncoding: { type: "spki", format: "pem" },
-      privateKeyEncoding: { type: "pkcs8", format: "pem" },
-    });
+    const { publicKey, privateKey: key } = makeKeyPair();
     const ca = await readCaCertificate(context.ca);
     const options = once({ body: { name, role, days, publicKey } });
     const issued = await changeOperators(connection, shell.home, () => clientOf(api).operators.add(options));

@@ -39,14 +39,14 @@ export const run: Run = async (call, shell) => {
           return found;
         }
         const statuses = systems.map((system, at) => boxStatus(system, found[at]));
-        const news = statuses.filter(({ text }) => !before.includes(text));
-        for (const { text } of news) progress.tell(text);
-        [before, changed] = [statuses.map(({ text }) => text), news.length > 0 ? performance.now() : changed];
+        const fresh = statuses.filter(({ text }) => !before.includes(text));
+        for (const { text } of fresh) progress.tell(text);
+        [before, changed] = [statuses.map(({ text }) => text), fresh.length > 0 ? performance.now() : changed];
         const open = statuses.filter(({ isActive }) => isActive !== true);
         if (open[0] === undefined) return { ready: found };
         if (open.every(({ next }) => next !== undefined) && performance.now() - changed > stuckMs)
           throw new Failure(exit.notReady, open.map(({ text }) => text).join("\n  "), open[0].next ?? "");
-        return { waiting: open[0].text, advanced: news.length > 0 };
+        return { waiting: open[0].text, advanced: fresh.length > 0 };
       }),
     ),
   );

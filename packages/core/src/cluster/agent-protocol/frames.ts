@@ -2,7 +2,7 @@
  * What an agent and a member say to each other: one table for each direction gives type and parser. They are plain checks and no Schema,
  * because every heartbeat passes here and an agent does not load Effect.
  */
-import { isRecord, parseJson } from "../../kernel/json.ts";
+import { isCount as count, isRecord, parseJson } from "../../kernel/json.ts";
 
 type Check<T> = (value: unknown) => value is T;
 type Fields = Readonly<Record<string, Check<unknown>>>;
@@ -15,7 +15,6 @@ type FrameIn<T extends Readonly<Record<string, Fields>>> = { [K in keyof T]: { r
 const anything = (_value: unknown): _value is unknown => true;
 const text = (value: unknown) => typeof value === "string";
 const flag = (value: unknown) => typeof value === "boolean";
-const count = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const texts = (value: unknown): value is readonly string[] => Array.isArray(value) && value.every(text);
 const optional =
   <T>(check: Check<T>) =>

@@ -112,7 +112,7 @@ export const agentRules = [
   commands.RecordAgentContact.decidedBy((world, { contact, names, asOf }) => ({
     events: [...new Set(names)].flatMap((name) => {
       const row = world.get(agents, name)?.row;
-      // The leader judged by the rows at the index `asOf`. An agent whose contact has changed since is skipped.
+      // The leader decided by the rows at the index `asOf`. An agent whose contact has changed since is skipped.
       const isStep =
         row !== undefined && isMonitored(row) && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
       return isStep ? [contactEvents[contact].of(name, {})] : [];

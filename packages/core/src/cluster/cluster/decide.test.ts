@@ -3,9 +3,9 @@ import type { Command, Rejection } from "../../kernel/command.ts";
 import { registry } from "../../registry.ts";
 import { clusterId, firstMembers, initialise, memberOf, operator, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
 import { settings } from "../setting/state.ts";
-import { byName } from "../../kernel/world.ts";
 import type { ScaleAnswer } from "./decide.ts";
 import { clusters, type ClusterRow } from "./state.ts";
+import { members as memberTable } from "../member/state.ts";
 
 const n1 = memberOf("n1");
 const row = (b: RulesBench): ClusterRow => {
@@ -103,7 +103,7 @@ describe("scaling a cluster", () => {
     const b = readyCluster(5);
     expect(b.outcome({ type: "ScaleCluster", id: "home", size: 3 })).toEqual(["ClusterScaled"]);
     expect(scale(b, 3)).toMatchObject({ surplus: 2, expected: [] });
-    expect(b.world.count(byName("node"))).toBe(5);
+    expect(b.world.count(memberTable)).toBe(5);
     expect(row(b).size).toBe(3);
   });
 

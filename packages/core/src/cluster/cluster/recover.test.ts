@@ -3,10 +3,10 @@ import { isRejection, type Decision } from "../../kernel/command.ts";
 import { members, type NodeRow } from "../member/state.ts";
 import { registry } from "../../registry.ts";
 import { clusterId, initialise, memberOf, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
-import { byName } from "../../kernel/world.ts";
 import { decideRecover, freshMember, type Recovering } from "./recover.ts";
 import { ClusterConfigured } from "./events.ts";
 import { recoveriesMax, theCluster, type ClusterRow } from "./state.ts";
+import { settings as settingTable } from "../setting/state.ts";
 
 const newId = "cd".repeat(16);
 const n1 = memberOf("n1");
@@ -42,7 +42,7 @@ describe("a cluster that goes on from one disk", () => {
     const b = readyCluster(3);
     b.try({ type: "SetSetting", id: "app/x", value: 7 });
     const before = row(b);
-    const settings = [...b.world.all(byName("setting"))];
+    const settings = [...b.world.all(settingTable)];
     recover(b, 2);
     expect(row(b)).toEqual({
       ...before,
@@ -53,7 +53,7 @@ describe("a cluster that goes on from one disk", () => {
       recoveries: [{ clusterId, node: "n2", upTo: 40, chain: "a".repeat(64) }],
     });
     expect(b.node("n2")).toMatchObject({ member: 4, duty: "on-duty", left: false, retired: [{ member: 2, why: "recovered" }] });
-    expect([...b.world.all(byName("setting"))]).toEqual(settings);
+    expect([...b.world.all(settingTable)]).toEqual(settings);
   });
 
   it("goes by its member's own file until it is configured again", () => {

@@ -6,9 +6,8 @@ import { makePlainWorld, type PlainWorld } from "../../kernel/plain-world.ts";
 import { registry } from "../../registry.ts";
 import { clusters } from "../cluster/state.ts";
 import { DisruptionBegun, DisruptionEnded } from "../disruption/events.ts";
-import { byName } from "../../kernel/world.ts";
 import { emptyMemory, classifySilence, reconcile, type Action, type Memory, type MembershipFacts } from "./controller.ts";
-import type { NodeRow } from "./state.ts";
+import { members as memberTable, type NodeRow } from "./state.ts";
 
 /** A cluster in a few lines: rows, a membership, logs that advance, machines that are up or down. */
 class Model {
@@ -45,7 +44,7 @@ class Model {
   }
 
   rows(): readonly NodeRow[] {
-    return [...this.world.all<NodeRow>(byName("node"))].map(({ row }) => row);
+    return [...this.world.all(memberTable)].map(({ row }) => row);
   }
 
   /** A refusal is an answer like any other here. */
@@ -158,7 +157,7 @@ describe("the membership follows the rows", () => {
     m.start(4);
     m.settle();
     expect(m.changes).toEqual(["addLearner 4", "addVoter 4"]);
-    expect(m.world.get<NodeRow>(byName("node"), "n4")?.row.duty).toBe("on-duty");
+    expect(m.world.get(memberTable, "n4")?.row.duty).toBe("on-duty");
   });
 
   it("promotes no learner in its first round, nor one that lags behind", () => {
@@ -193,14 +192,14 @@ describe("the membership follows the rows", () => {
     m.ask({ type: "DrainNode", id: "n1" });
     m.settle();
     expect(m.leader).toBe(2);
-    expect(m.world.get<NodeRow>(byName("node"), "n1")?.row.duty).toBe("decommissioned");
+    expect(m.world.get(memberTable, "n1")?.row.duty).toBe("decommissioned");
     expect(m.voters).toContain(1);
     m.lead(1);
     m.ask({ type: "ShutDownNode", id: "n1" });
     m.settle();
     expect(m.leader).not.toBe(1);
     expect(sorted(m.voters)).toEqual([2, 3]);
-    expect(m.world.get<NodeRow>(byName("node"), "n1")?.row.left).toBe(true);
+    expect(m.world.get(memberTable, "n1")?.row.left).toBe(true);
   });
 
   it("lets a leader go whose node was taken over under another number", () => {
@@ -276,10 +275,10 @@ describe("contact", () => {
     const m = new Model(3);
     m.up.delete(2);
     m.settle();
-    expect(m.world.get<NodeRow>(byName("node"), "n2")?.row).toMatchObject({ duty: "on-duty", contact: "lost" });
+    expect(m.world.get(memberTable, "n2")?.row).toMatchObject({ duty: "on-duty", contact: "lost" });
     m.up.add(2);
     m.settle();
-    expect(m.world.get<NodeRow>(byName("node"), "n2")?.row).toMatchObject({ duty: "on-duty", contact: "reachable" });
+    expect(m.world.get(memberTable, "n2")?.row).toMatchObject({ duty: "on-duty", contact: "reachable" });
   });
 });
 

@@ -9,6 +9,7 @@ import { memberOf, operator, readyCluster, type RulesBench } from "../../testing
 import { decideStage, restorationsMax } from "./decide.ts";
 import { restorationParts, restorations, type RestorationRow } from "./state.ts";
 import type { DesiredThing } from "./desired-thing.ts";
+import { settings as settingTable } from "../setting/state.ts";
 
 const source = { commit: "0a1b2c3d", index: 12, at: 1_000 };
 const set = (id: string, value: unknown): Command => ({ type: "SetSetting", id, value });
@@ -33,9 +34,7 @@ const drained = { duty: "drained", reason: "fan" };
 
 const settings = (world: World): Record<string, unknown> =>
   Object.fromEntries(
-    [...world.all<{ value: unknown }>(byName("setting"))]
-      .filter(({ id }) => id.startsWith("app/"))
-      .map(({ id, row }) => [id, row.value]),
+    [...world.all(settingTable)].filter(({ id }) => id.startsWith("app/")).map(({ id, row }) => [id, row.value]),
   );
 const versionOf = (bench: RulesBench, noun: string, id: string): number => bench.world.get(byName(noun), id)?.version ?? 0;
 const partsOf = (bench: RulesBench): string[] => [...bench.world.all(restorationParts)].map(({ id }) => id);
@@ -62,7 +61,7 @@ describe("a restoration", () => {
       answer: { things: 3, appliedAt: null },
     });
     expect(settings(bench.world)).toEqual({ "app/a": 9, "app/c": 3 });
-    expect(bench.world.get(byName("setting"), "app/a")).toMatchObject({ version: 2, index: bench.world.index });
+    expect(bench.world.get(settingTable, "app/a")).toMatchObject({ version: 2, index: bench.world.index });
     expect(partsOf(bench)).toEqual([]);
     // in the order of the parts, whatever the order in which they came
     const [second, first] = [bench.world.index - 2, bench.world.index - 1];

@@ -112,7 +112,7 @@ const tooNew = (world: World, what: string): Rejection =>
     "raise the cluster's feature level first: aether cluster upgrade --finalize",
   );
 
-/** The refusal if the row is no longer the one that the plan was made from, or null. The index tells a thing that was made anew. */
+/** The refusal if the row is no longer the one that the plan was made from, or null. The index tells a thing that was created again. */
 function staleness({ noun, id, version, index }: ChangingThing, stored: Stored | undefined): Rejection | null {
   const now = stored?.version ?? 0;
   if (now === version && (stored?.index ?? 0) === index) return null;

@@ -1,4 +1,4 @@
-/** Judges a deployment's candidate by the state of its instances: crashes, refusals, and the deadlines for becoming ready. */
+/** Evaluates a deployment's candidate by the state of its instances: crashes, refusals, and the deadlines for becoming ready. */
 import type { DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, type Placement } from "../../workloads/placement/state.ts";

@@ -99,7 +99,7 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
 
   observing({ deployment }) {
     const { split, observeMs } = stepOf(deployment.row);
-    // A step without traffic and without time has nothing to judge. All others are ended by `canary-verdict-rules.ts`, or by a person.
+    // A step without traffic and without time has nothing to evaluate. All others are ended by `canary-verdict-rules.ts`, or by a person.
     return split === 0 && observeMs === 0
       ? [advance(deployment, "stage-passed", "preparing", { step: deployment.row.step + 1 })]
       : undefined;

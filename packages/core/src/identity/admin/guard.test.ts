@@ -17,6 +17,7 @@ import { makeKey } from "../signature/testing/keys.ts";
 import { signatureFault } from "../signature/trust.ts";
 import { withAdminGuard } from "./guard.ts";
 import { findOpenings, memberAccessRefusal } from "./openings.ts";
+import { operators } from "../operator/state.ts";
 
 const [ada, eve] = [makeKey("ada"), makeKey("eve")];
 const person = (name: string): Identity => ({ name, role: "operator" });
@@ -182,7 +183,7 @@ describe("an operator", () => {
 it("keeps the signers through a recovery and in a new cluster from a backup, where the holder of the secret is the admin", () => {
   const bench = cluster();
   bench.try(setAdmin("oncall", true));
-  const upTo = bench.world.get(byName("operator"), "oncall")?.index ?? 0;
+  const upTo = bench.world.get(operators, "oncall")?.index ?? 0;
   bench.world.apply([
     { type: ClusterRecovered.type, v: 1, id: "home", clusterId: "cd".repeat(16), from: clusterId, upTo, member: 2, node: "n1" },
   ]);

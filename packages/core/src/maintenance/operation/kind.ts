@@ -44,7 +44,7 @@ export interface Kind<Spec = unknown, Params = unknown> {
   unsignedCode?(spec: Spec): string | null;
   /** Why the plan no longer holds for a target. One that has changed nothing is then skipped. */
   exclusion?(context: StepContext<Spec, Params>): string | null;
-  /** Checks that make a node wait for others. They are made anew for each pass of the runner, and may cache what they read. */
+  /** Checks that make a node wait for others. They are created for each pass of the runner, and may cache what they read. */
   conflicts?(world: World, spec: Spec): readonly Conflict[];
   /** Whether its `down` steps only put a node at risk, and stop nothing. They can then also take the members of a cluster of one or two. */
   staysUp?(spec: Spec): boolean;
@@ -84,7 +84,7 @@ export interface Step<Spec = unknown, Params = unknown> {
   begin?(context: StepContext<Spec, Params>): Beginning | Waiting | Failed;
   /** JSON for the node's executor. It is rendered when the target's row changes, and is not stored. */
   order?(context: Pick<StepContext<Spec, Params>, "world" | "spec" | "target">): unknown;
-  /** Judges from the rows and `target.report` whether the step is done, still waits, or has failed. */
+  /** Evaluates from the rows and `target.report` whether the step is done, still waits, or has failed. */
   observe(context: StepContext<Spec, Params>): Verdict;
 }
 

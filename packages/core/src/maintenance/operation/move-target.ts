@@ -76,8 +76,8 @@ export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
     return endTarget(pass, target, "needs-operator", target.why);
   // Without a current step, a target that has just turned back counts as `done`, so that the first step of its way back begins.
   const verdict = path[at]?.observe(context) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
-  const goOn = (isLast: boolean) => (isLast ? finish(pass, target) : beginNext(pass, target, path.slice(at + 1)));
-  const next = verdict.is === "done" ? goOn(verdict.isLast) : verdict;
+  const leaveStep = (isLast: boolean) => (isLast ? finish(pass, target) : beginNext(pass, target, path.slice(at + 1)));
+  const next = verdict.is === "done" ? leaveStep(verdict.isLast) : verdict;
   if (next.is === "failed") return failTarget(pass, target, next.why);
   return next.is === "waiting" && context.isLate ? failTarget(pass, target, `${target.step} has timed out: ${next.why}`) : next;
 }

@@ -5,7 +5,7 @@
  */
 import { isPaused } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { byName, type World } from "../../kernel/world.ts";
+import type { World } from "../../kernel/world.ts";
 import { kinds, objectText, specIn, specsIn, type FleetSpec } from "./kinds.ts";
 import { profileOf } from "./references.ts";
 
@@ -34,7 +34,7 @@ export function newConsents(world: World, before: FleetSpec, after: FleetSpec): 
           (widened.has(spec.class) ||
             ("priority" in spec && spec.priority <= yielding) ||
             !isSameJson(spec, specIn(before, kind, name)) ||
-            isPaused(world.get<object>(byName(kinds[kind].noun), name)?.row ?? {})),
+            isPaused(world.get(kinds[kind].table, name)?.row ?? {})),
       )
       .map(([name, spec]) => ({ kind, name, coversData: spec.disksWithData === "wipe" })),
   );

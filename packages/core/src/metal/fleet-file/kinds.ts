@@ -1,4 +1,4 @@
-/** The kinds of object in a fleet file: for each its keys, its noun and its limit. Everything else in this folder walks this table. */
+/** The kinds of object in a fleet file: for each its keys, its table and its limit. Everything else in this folder walks this table. */
 import * as Schema from "effect/Schema";
 import { enrollmentRule, fixedNode } from "../objects/enrollment.ts";
 import { objectName, word, type Value } from "../objects/keys.ts";
@@ -7,10 +7,11 @@ import { hostDeployment } from "../objects/host-deployment.ts";
 import { pool, servicePolicy } from "../objects/runtime.ts";
 import * as state from "../objects/state.ts";
 import { nodeName } from "../../kernel/grammar.ts";
-import { byName, type Table, type World } from "../../kernel/world.ts";
+import type { Table, World } from "../../kernel/world.ts";
 import { pools } from "../../workloads/pool/state.ts";
 
 const defineKind = <A>(table: Table<never>, value: Value<A>, max: number, doc: string, name = objectName) => ({
+  table: table as Table<object>,
   noun: table.name,
   value,
   max,
@@ -91,9 +92,7 @@ export const buildFleetSpec = (specsOf: (kind: Kind) => readonly (readonly [stri
 export const specOfRow = ({ appliedBy: _appliedBy, ...spec }: { readonly appliedBy?: string }): object => spec;
 
 export const readFleetSpec = (world: World): FleetSpec =>
-  buildFleetSpec((kind) =>
-    Array.from(world.all<object>(byName(kinds[kind].noun)), ({ id, row }) => [id, specOfRow(row)] as const),
-  );
+  buildFleetSpec((kind) => Array.from(world.all(kinds[kind].table), ({ id, row }) => [id, specOfRow(row)] as const));
 
 /** "class worker". */
 export const objectText = (kind: Kind, name: string): string => `${kinds[kind].noun} ${name}`;

@@ -9,7 +9,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { foreignEvent } from "../../kernel/event.ts";
 import type { BackupCodec, Noun } from "../../kernel/noun.ts";
-import { byName, type Table, type World } from "../../kernel/world.ts";
+import type { Table, World } from "../../kernel/world.ts";
 import { consentText, newConsents } from "./consent.ts";
 import { changeToEvent, fleetRules } from "./decide.ts";
 import { readFleetSpec, kinds, specOfRow } from "./kinds.ts";
@@ -77,7 +77,7 @@ function buildBackupCodec(kind: OwnKind): BackupCodec {
       if (changed.size === 0) return null;
       const [fleet, removed] = [
         readFleetSpec(after),
-        [...changed].filter((id) => after.get(byName(kinds[kind].noun), id) === undefined),
+        [...changed].filter((id) => after.get(kinds[kind].table, id) === undefined),
       ];
       const [fault] = [
         ...removed.flatMap((id) => inUseFault(after, fleet, kind, id)),
@@ -93,7 +93,7 @@ function buildBackupCodec(kind: OwnKind): BackupCodec {
 /** An object that the restore leaves alone keeps its consent to wipe. Refuses a restore after which that consent would cover other data. */
 function wideningRefusal(before: World, after: World): Rejection | null {
   const widened = newConsents(before, readFleetSpec(before), readFleetSpec(after)).find(
-    ({ kind, name, coversData }) => coversData && !state.isPaused(after.get<object>(byName(kinds[kind].noun), name)?.row ?? {}),
+    ({ kind, name, coversData }) => coversData && !state.isPaused(after.get(kinds[kind].table, name)?.row ?? {}),
   );
   return widened === undefined
     ? null

@@ -8,7 +8,7 @@ import type { DeployedSystem } from "../objects/host-deployment.ts";
 import { faultIf, fileKeyOf, type Fault } from "../objects/keys.ts";
 import { unpinned, type System } from "../objects/objects.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
-import { byName, type World } from "../../kernel/world.ts";
+import type { World } from "../../kernel/world.ts";
 import { poolAmong } from "../../workloads/pool/state.ts";
 import { consentText, newConsents, type Consent } from "./consent.ts";
 import {
@@ -84,7 +84,7 @@ export function planFleet(world: World, given: FleetSpec, prune: boolean): Fleet
   );
   const removed = changes.filter((change) => change.after === null);
   const versions = allKinds.map((kind) =>
-    specsIn(before, kind).map(([name]) => [name, world.get(byName(kinds[kind].noun), name)?.index]),
+    specsIn(before, kind).map(([name]) => [name, world.get(kinds[kind].table, name)?.index]),
   );
   const warnings = [
     ...listWarning(

@@ -5,7 +5,7 @@ import { reject } from "../../kernel/command.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { byName, type World } from "../../kernel/world.ts";
+import type { World } from "../../kernel/world.ts";
 import { machines as machineTable } from "../machine/state.ts";
 import { ApplyFleet, applyFields, planFields } from "./commands.ts";
 import { checkFeatureLevel, checkKeyLevels } from "./decide.ts";
@@ -124,7 +124,7 @@ function listDeclared(world: World, kind: Kind): readonly Declared[] {
   const fleet = readFleetSpec(world);
   const users = Map.groupBy(referencesIn(fleet), ({ to }) => objectText(...to));
   return specsIn(fleet, kind).map(([name, spec]) => {
-    const { version = 0, at = 0, row = {} } = world.get<object>(byName(kinds[kind].noun), name) ?? {};
+    const { version = 0, at = 0, row = {} } = world.get(kinds[kind].table, name) ?? {};
     const usedBy = users.get(objectText(kind, name))?.map(({ from }) => objectText(...from)) ?? [];
     const machines =
       kind === "rules" || kind === "nodes" ? world.countBy(machineTable, "rule", name) : machinesUsing(world, fleet, kind, name);

@@ -107,12 +107,12 @@ export const machineRoutes = routeGroup("machines", "Hardware, from its discover
           stored,
           now,
         );
-        const facets = [
+        const filters = [
           [query.class, shown.class],
           [query.pool, shown.pool],
           [query.held, String(shown.held)],
         ];
-        return facets.every(([wanted, has]) => wanted === undefined || wanted === has) ? shown : undefined;
+        return filters.every(([wanted, has]) => wanted === undefined || wanted === has) ? shown : undefined;
       },
     },
   }),

@@ -1,6 +1,6 @@
 /**
  * Tracks one rule's subjects that breach it or have an alert, and derives which alerts to raise, change or resolve. A subject is the id of
- * a thing that the rule judges. Its level is 0 (well), 1 (warning) or 2 (critical). Subjects beyond `separateMax` share one alert, the
+ * a thing that the rule evaluates. Its level is 0 (ok), 1 (warning) or 2 (critical). Subjects beyond `separateMax` share one alert, the
  * overflow. Times are monotonic.
  */
 import { JudgeAlerts, type Firing } from "../alert/commands.ts";

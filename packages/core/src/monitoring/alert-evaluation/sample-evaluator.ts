@@ -11,6 +11,7 @@ import type { Shares } from "../threshold/events.ts";
 import { shareIn } from "../threshold/state.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import type { Breach } from "./streaks.ts";
+import { agents } from "../../cluster/agent/state.ts";
 
 /** The active agents by name. `scopes` name the node and its groups, for which rules and thresholds can be set. */
 export type ActiveAgents = ReadonlyMap<string, { readonly scopes: readonly string[]; readonly isReachable: boolean }>;
@@ -29,7 +30,7 @@ function nextFor(node: string, measure = "") {
 }
 
 export class SampleEvaluator extends RuleEvaluator {
-  readonly noun = "agent";
+  readonly noun = agents.name;
   protected readonly isLasting = false;
   readonly #activeAgents: ActiveAgents;
   /** By node, a flat list of time, value, time, value, …, the oldest first. */

@@ -16,7 +16,7 @@ import { findCandidate, ineligibility, mismatch } from "../../workloads/schedule
 import { listInstances, type Workload } from "../../workloads/scheduler/instances.ts";
 import { sumAccount, quotaExcess } from "../../workloads/scheduler/ledger.ts";
 import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
-import { visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { visibleWorkload, noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import * as commands from "../job/commands.ts";
@@ -40,7 +40,6 @@ const openMax = 16;
 /** The most snapshots that people may take of a volume. The other half is reserved for scheduled ones. */
 const ownSnapshotsMax = snapshotsMax / 2;
 
-export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
 export const noJob = (id: string): Rejection => reject("not_found", `there is no job ${id}`, "see: aether volume job list");
 
 export const volumeJobRules = [
@@ -245,27 +244,29 @@ function endingEvents(world: World, ended: VolumeJob, outcome: Outcome, bits: st
   const location = order?.policy.repository?.location;
   const state = fault === undefined ? "succeeded" : row.cancelling ? "cancelled" : "failed";
   const { backups: _backups, snapshots: _snapshots, ...short } = outcome;
-  const news = [...endJob(world, ended, VolumeJobEnded.of(ended.id, { state, outcome: task.kind === "list" ? outcome : short }))];
+  const recorded = [
+    ...endJob(world, ended, VolumeJobEnded.of(ended.id, { state, outcome: task.kind === "list" ? outcome : short })),
+  ];
   // A replica that was assigned during the swap may have copied the old data.
   for (const id of row.state === "swapping" ? replacedBy(row) : [])
-    if (world.get(volumes, id)?.row.replica != null) news.push(VolumeReplicaDropped.of(id, { unwanted: false }));
-  if (row.vm !== undefined) return news;
+    if (world.get(volumes, id)?.row.replica != null) recorded.push(VolumeReplicaDropped.of(id, { unwanted: false }));
+  if (row.vm !== undefined) return recorded;
   if (snapshots !== undefined) {
     const known = listSnapshots(world, volume).filter(({ name }) => name !== snapshot?.name);
     const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];
     const present = all.filter(({ name }) => snapshots.includes(name)).slice(-snapshotsMax);
-    news.push(
+    recorded.push(
       events.VolumeSnapshotsListed.of(volume, { node: isShared(order?.driver ?? "") ? null : row.node, snapshots: present }),
     );
   }
-  if (location === undefined) return news;
+  if (location === undefined) return recorded;
   if (backups !== undefined && (task.kind !== "list" || task.from === volume))
-    news.push(events.VolumeBackupsListed.of(volume, { location, backups }));
-  if (verifiedPercent !== undefined) news.push(events.VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
-  if (backup === undefined) return news;
+    recorded.push(events.VolumeBackupsListed.of(volume, { location, backups }));
+  if (verifiedPercent !== undefined) recorded.push(events.VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
+  if (backup === undefined) return recorded;
   const { addedBytes: _added, ...made } = backup;
-  news.push(events.VolumeBackedUp.of(volume, { location, backup: { ...made, at } }));
+  recorded.push(events.VolumeBackedUp.of(volume, { location, backup: { ...made, at } }));
   if (!jobsOf(world, volume).some((job) => job.row.state === "queued" && "upkeep" in job.row.task))
-    news.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));
-  return news;
+    recorded.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));
+  return recorded;
 }

@@ -6,11 +6,12 @@ import { CancelVolumeJob, RequestVolumeJob } from "../job/commands.ts";
 import { JobTask } from "../job/shapes.ts";
 import { volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
-import { noJob, noVolume } from "./decide.ts";
+import { noJob } from "./decide.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showCatalog, showJob } from "./show.ts";
 import { catalogs } from "./state.ts";
 import { declarationOf, maySeeVolume } from "./target.ts";
+import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;

@@ -16,7 +16,7 @@ import { PlacementDiskOrdered } from "../../workloads/placement/events.ts";
 import { pluggedDisksMax } from "../../workloads/placement/machine-record.ts";
 import { isActive, placements, workloadOf, type Placement } from "../../workloads/placement/state.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
-import { noWorkload, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { noWorkload, visibleWorkload, noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { entryFor, isShared } from "../../workloads/spec/storage.ts";
 import { isolationRefusal } from "../../workloads/tenant/policy.ts";
@@ -69,7 +69,7 @@ export function busyRefusal(world: World, id: string, instance: string | undefin
 function findVolume(world: World, id: string, context: DecideContext): Volume | Rejection {
   const volume = world.get(volumes, id);
   if (volume !== undefined && sees(context.actor, volume.row.tenant)) return actorRefusal(world, context) ?? volume;
-  return reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+  return noVolume(id);
 }
 
 function machineRefusal(world: World, { id, row }: Volume, workload: Workload, instance: string): Rejection | null {

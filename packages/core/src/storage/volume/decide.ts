@@ -16,7 +16,7 @@ import { computeScore } from "../../workloads/bid/score.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { reject, nothing, type Decision, type Rejection } from "../../kernel/command.ts";
+import { reject, nothing, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { compareEpochs, type Epoch } from "../../kernel/view.ts";
@@ -38,8 +38,7 @@ import { findRival } from "../../workloads/scheduler/volume-rival.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
 import { allCopyHolders } from "../migration/state.ts";
-
-export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {

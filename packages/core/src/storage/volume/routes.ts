@@ -4,10 +4,10 @@ import { consistency, Count, listQuery, named, nextPage, Written } from "../../k
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import * as commands from "./commands.ts";
-import { noVolume } from "./decide.ts";
 import { volumes } from "./state.ts";
 import { VolumeShown } from "./shapes.ts";
 import { showVolume } from "./show.ts";
+import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 
 const write = { method: "POST", roles: ["operator"], success: Written } as const;
 

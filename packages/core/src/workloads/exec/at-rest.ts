@@ -4,7 +4,7 @@ import { memberAccessRefusal } from "../../identity/admin/openings.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
+import { visibleWorkload, noWorkload, noVolume } from "../scheduler/tenant-visibility.ts";
 import { isolationRefusal } from "../tenant/policy.ts";
 import { parentOf, restoreOf } from "../../storage/job/state.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
@@ -40,7 +40,7 @@ export function locateAtRest(
   }
   const id = volumeIdOf(name, request.placement.slice(name.length + 1), found.entry);
   const volume = world.get(volumes, id);
-  if (volume?.row.wanted !== "kept") return reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+  if (volume?.row.wanted !== "kept") return noVolume(id);
   if (writerOf(volume) !== name)
     return reject("conflict", `the volume ${id} belongs to ${writerOf(volume)}`, "copy through that workload");
   // Until the volume has been used, its folder may still hold data that another tenant's volume has left.

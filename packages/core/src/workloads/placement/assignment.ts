@@ -38,7 +38,7 @@ export interface Assignment {
    */
   readonly isolation?: readonly string[];
   /**
-   * It came by this live migration, so its disks exist and must not be made anew. `wasReady`: the guest passed its checks at the source.
+   * It came by this live migration, so its disks exist and must not be recreated. `wasReady`: the guest passed its checks at the source.
    * Level 6.
    */
   readonly arrival?: { readonly migration: string; readonly wasReady: boolean };

@@ -26,8 +26,8 @@ export const placementRules = [
     const isOnlyBoot = agent?.handover === null && agent.report?.stamp.boot === stamp.boot;
     if (isFinal(state.phase) && !isOnlyBoot && (row.singleton ?? templateOf(world, row)?.singleton) === true)
       return reject("not_ready", `another boot of node ${row.node} may still run ${id}`);
-    const news = [...volumeEvents(world, row, state.phase), ...diskEvents(world, id, { ...row, report: { stamp, state } })];
-    return { events: [PlacementReported.of(id, { stamp, state }), ...news] };
+    const derived = [...volumeEvents(world, row, state.phase), ...diskEvents(world, id, { ...row, report: { stamp, state } })];
+    return { events: [PlacementReported.of(id, { stamp, state }), ...derived] };
   }),
   MovePlacement.decidedBy((world, { id }) => {
     const row = world.get(placements, id)?.row;

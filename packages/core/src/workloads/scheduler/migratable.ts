@@ -138,7 +138,7 @@ export function whyNoTurn(world: World, node: string, counted: "requested" | "be
   return own >= migrationsMax.ofNode ? `${own} other migrations are leaving ${node}` : null;
 }
 
-/** The fault of its last migration, unless its node's duty has changed since. So each drain tries anew. */
+/** The fault of its last migration, unless its node's duty has changed since. So each drain tries again. */
 export const currentFault = (world: World, { node, migrationFault }: PlacementRow): PlacementRow["migrationFault"] =>
   migrationFault !== undefined && migrationFault.index > (world.get(agents, node)?.row.since.index ?? 0)
     ? migrationFault

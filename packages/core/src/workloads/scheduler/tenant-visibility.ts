@@ -3,24 +3,22 @@ import { eventCatalog } from "../../catalog.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { parentOf } from "../../storage/job/state.ts";
+import { parentOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Workload } from "./instances.ts";
+import { catalogs } from "../../storage/backup/state.ts";
+import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
+import { auctions } from "../auction/state.ts";
+import { accesses } from "../exec/state.ts";
+import { placements } from "../placement/state.ts";
 
 /** Their ids begin with the workload's name. */
-const workloadNouns = new Set([
-  "workload",
-  "auction",
-  "access",
-  "placement",
-  "volume",
-  "volume-job",
-  "volume-backup",
-  "vm-snapshot",
-]);
+const workloadNouns = new Set(
+  [workloads, auctions, accesses, placements, volumes, volumeJobs, catalogs, vmSnapshots].map(({ name }) => name),
+);
 
 export function visibleWorkload(world: World, caller: Pick<Identity, "name">, name: string): Workload | undefined {
   const workload = world.get(workloads, name);
@@ -33,7 +31,7 @@ export const findOwningWorkload = (world: World, caller: Identity, noun: string,
 
 /** The log index from which the thing's events are the caller's. A standalone volume is no part of a workload of its name. */
 export function ownedSince(world: World, caller: Identity, noun: string, id: string): number | undefined {
-  const volume = noun === "volume-job" ? parentOf(id) : noun === "volume" || noun === "volume-backup" ? id : undefined;
+  const volume = noun === volumeJobs.name ? parentOf(id) : noun === volumes.name || noun === catalogs.name ? id : undefined;
   if (volume === undefined || !isStandalone(volume)) return findOwningWorkload(world, caller, noun, id)?.row.created;
   const row = world.get(volumes, volume)?.row;
   return sees(caller, row?.tenant) ? row?.created : undefined;
@@ -55,3 +53,4 @@ export const ownEvents = (
 
 export const noWorkload = (name: string): Rejection =>
   reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");
+export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");

@@ -37,8 +37,8 @@ export function findRival(world: World, volume: Volume): Rival | undefined {
       return counts ? [{ node, epoch: { generation: note.generation, index: note.index } }] : [];
     })
     .toSorted((a, b) => compareEpochs(b.epoch, a.epoch) || Number(b.node === row.node) - Number(a.node === row.node));
-  const isNews = latest !== undefined && (row.promoted === null || compareEpochs(latest.epoch, row.promoted.epoch) > 0);
-  return generation > 1 && isNews && latest.node !== row.node ? latest : undefined;
+  const isNewer = latest !== undefined && (row.promoted === null || compareEpochs(latest.epoch, row.promoted.epoch) > 0);
+  return generation > 1 && isNewer && latest.node !== row.node ? latest : undefined;
 }
 
 export const rivalText = ({ id, row }: Volume, { node }: Rival): string =>

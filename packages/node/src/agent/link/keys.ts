@@ -12,8 +12,13 @@ import {
 } from "node:crypto";
 import { tokenText } from "@aether/core/internal/cluster/agent-protocol/token";
 
-export const makeKey = (): string =>
-  generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+export const makeKeyPair = () =>
+  generateKeyPairSync("ec", {
+    namedCurve: "P-256",
+    publicKeyEncoding: { type: "spki", format: "pem" },
+    privateKeyEncoding: { type: "pkcs8", format: "pem" },
+  });
+export const makeKey = (): string => makeKeyPair().privateKey;
 
 const sha256 = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("hex");
 

@@ -12,7 +12,7 @@ import { refuse, send, type Refusal } from "./session.ts";
 
 export const noGeneration: Refusal = { reason: "not_ready", message: "the cluster is not ready for agents yet", hint: "" };
 
-/** For refusals that only a person can mend. */
+/** For refusals that only a person can resolve. */
 const retryMs = 60_000;
 
 export async function join(p: SessionPorts, link: Link, frame: Frame<"join">, address: string): Promise<void> {

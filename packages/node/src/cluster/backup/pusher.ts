@@ -45,7 +45,7 @@ export class Pusher {
   /** The recorded commit that is at the remote as far as this leader knows. */
   #done: string | null = null;
   /** Whether a call of `look` is waiting for its push. */
-  #isLookPushing = false;
+  #isPollPushing = false;
   /** The push under way, and the log's index that its backup covers. There is one at a time: a large one may take hours. */
   #running: { readonly force: boolean; readonly upTo: number; readonly result: Promise<Pushed> } | null = null;
 
@@ -62,11 +62,11 @@ export class Pusher {
       return;
     }
     const { last, pushed, pushFailed } = backupsOf(store.world);
-    if (remote === null || last === null || this.#isLookPushing) return;
+    if (remote === null || last === null || this.#isPollPushing) return;
     const isAtRemote = pushed?.commit === last.commit && pushed.remote === remote && pushFailed === null;
     if (isAtRemote || this.#done === last.commit) return;
     if (!this.#failed.over(now())) return wakeIn?.(this.#failed.until - now());
-    this.#isLookPushing = true;
+    this.#isPollPushing = true;
     try {
       const result = await this.push(false);
       if (result.ok) {
@@ -77,7 +77,7 @@ export class Pusher {
         wakeIn?.(this.#failed.until - now());
       }
     } finally {
-      this.#isLookPushing = false;
+      this.#isPollPushing = false;
     }
   }
 

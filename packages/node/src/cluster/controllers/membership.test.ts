@@ -4,7 +4,7 @@ import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { ChangeRefused } from "@aether/raft/internal/errors";
 import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/internal/types";
-import { byName } from "@aether/core/internal/kernel/world";
+import { members as memberTable } from "@aether/core/internal/cluster/member/state";
 import { makeLog } from "../../base/process/log.ts";
 import { toMembershipFacts, makeMembershipExecutor } from "./membership.ts";
 
@@ -89,7 +89,7 @@ describe("keeping the membership", () => {
     let now = 0;
     const t = arrange(status({ progress: peers }), undefined, () => now);
     await t.executor.look();
-    const contactOf = () => t.world.get<{ readonly contact: string }>(byName("node"), "n2")?.row.contact;
+    const contactOf = () => t.world.get(memberTable, "n2")?.row.contact;
     expect(contactOf()).toBe("reachable");
     peers.set(2, { ...progress(50), active: false });
     for (now of [1_000, 3_000]) await t.executor.look();

@@ -34,11 +34,11 @@ export async function openProvider(
     return { provider, settings, secrets, pace: parsePace(env), close: seams.close };
   } catch (error) {
     await seams.close();
-    return refusalOf(error);
+    return explainFailure(error);
   }
 }
 
-export function refusalOf(error: unknown): { readonly why: string } {
+export function explainFailure(error: unknown): { readonly why: string } {
   if (error instanceof CloudFailure || error instanceof RangeError) return { why: error.message };
   throw error;
 }
@@ -51,10 +51,11 @@ export interface Secrets {
 async function readSecrets(files: NodeFile["fleet"]): Promise<Secrets | { readonly why: string }> {
   if (files === null)
     return { why: "this member's configuration has no part [fleet]: it was not enrolled by the provisioner of a cloud's nodes" };
-  const textOf = (reference: string): Promise<string> => readFile(reference.slice("file:".length), "utf8");
+  const readReference = (reference: string): Promise<string> => readFile(reference.slice("file:".length), "utf8");
   try {
-    const secret = (await textOf(files.clusterSecret)).replace(/\r?\n$/, "");
-    const env = files.providerEnv === null ? null : (JSON.parse(await textOf(files.providerEnv)) as Record<string, string>);
+    const secret = (await readReference(files.clusterSecret)).replace(/\r?\n$/, "");
+    const env =
+      files.providerEnv === null ? null : (JSON.parse(await readReference(files.providerEnv)) as Record<string, string>);
     return { clusterSecret: redact(secret), providerEnv: env === null ? null : redact(env) };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;

@@ -329,7 +329,7 @@ class MutualTlsTransport implements PeerTransport {
 
   #sweep(): void {
     const at = this.#context.now();
-    // When this process itself was stopped or stalled, the peers' messages may lie unread in the kernel: their silence is judged next time.
+    // When this process itself was stopped or stalled, the peers' messages may lie unread in the kernel: their silence is checked later.
     const trustsSilence = at - this.#sweptAt < 2 * this.#limits.pingMs;
     this.#sweptAt = at;
     for (const line of this.#lines.values()) line.sweep(at, trustsSilence);

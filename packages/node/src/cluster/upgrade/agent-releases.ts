@@ -15,7 +15,7 @@ import { isOnTrial } from "./trial-process.ts";
 export class AgentReleaseFolder implements AgentReleases {
   readonly running: AgentReleases["running"];
   readonly isOnTrial = isOnTrial();
-  /** The process is to begin anew when the agent has stopped. */
+  /** The process is to restart when the agent has stopped. */
   hasPreparedTrial = false;
   readonly #programs: AgentPrograms;
 

@@ -17,7 +17,7 @@ export const admitSigned =
     if (why !== null) throw new Error(why);
   };
 
-/** The digest is that of the files and not of the archive, because members pack a release anew when they pass it on. */
+/** The digest is that of the files and not of the archive, because members pack a release again when they pass it on. */
 export async function readReleaseSubject(folder: string, id: string): Promise<Subject> {
   const files = [];
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {

@@ -2,7 +2,6 @@
  * The leader obtains and renews the certificates of hosts, once for all entrances. Keys leave it only as sealed secrets. A certificate's
  * source is an ACME server, the cluster's own CA, or a secret that an operator keeps, which is left alone here.
  */
-import { generateKeyPairSync } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   acmeId,
@@ -31,6 +30,7 @@ import type { Keyring } from "../../workloads/secrets/keyring.ts";
 import { seal, unseal } from "../../workloads/secrets/seal.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import type { AcmeRefused } from "./acme.ts";
+import { makeKey } from "../../agent/link/keys.ts";
 
 export interface CertificatePorts {
   readonly keyring: Keyring;
@@ -182,8 +182,7 @@ class Issuer implements Reconciler {
   async #accountKey(): Promise<string> {
     const [{ world }, keys] = [this.#context, await this.#p.keyring()];
     if (sealedAt(world, acmeAccountPath) === undefined) {
-      const pem = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" });
-      await this.#submit(RecordAcmeAccount.of(acmeId, { sealed: seal(keys[0], acmeAccountPath, Buffer.from(pem)) }));
+      await this.#submit(RecordAcmeAccount.of(acmeId, { sealed: seal(keys[0], acmeAccountPath, Buffer.from(makeKey())) }));
     }
     const value = await this.#readSecret(acmeAccountPath);
     if (!value) throw new Error(`the account's key cannot be read; for a new account: aether secret remove ${acmeAccountPath}`);

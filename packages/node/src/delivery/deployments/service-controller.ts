@@ -15,6 +15,7 @@ import { pools } from "@aether/core/internal/workloads/pool/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { routings } from "@aether/core/internal/delivery/routing/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
+import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 
 export const serviceController: NodeController = {
@@ -82,6 +83,6 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
  */
 const ownersOfPurged = (world: World, workload: string): readonly string[] => [
   workload,
-  workload.replace(/-r\d+$/, ""),
+  serviceOfWorkload(workload),
   ...world.by(deployments, "state", "queued").map(({ id }) => serviceOf(id)),
 ];

@@ -1,6 +1,6 @@
 /** Each strategy, forwards and back. In every test the site fails if an instance is stopped while the entrance uses it. */
 import { describe, expect, it } from "vitest";
-import { byName } from "@aether/core/internal/kernel/world";
+import { volumes } from "@aether/core/internal/storage/volume/state";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const minute = 60_000;
@@ -137,11 +137,7 @@ describe("strategies", () => {
     const site = await servingSite(text(1));
     expect(() => site.command(text(2), {}, { strategy: "canary" })).toThrow(/has volumes/);
     await site.deploy(text(2));
-    expect([site.deployment("web.2").state, site.split(), site.world.count(byName("volume"))]).toEqual([
-      "completed",
-      "web 100% ×4",
-      4,
-    ]);
+    expect([site.deployment("web.2").state, site.split(), site.world.count(volumes)]).toEqual(["completed", "web 100% ×4", 4]);
     site.refusal(site.command(text(3)));
     await site.pass(2_000);
     site.report("web", { phase: "restarting", restarts: 2, message: "exit code 1" });

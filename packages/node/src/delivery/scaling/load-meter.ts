@@ -73,7 +73,7 @@ export class LoadMeter {
   #at: number | undefined;
   #cpu = new Map<string, { readonly atMs: number; readonly cpuMs: number }>();
   /**
-   * A meter for each entrance that answered last time. One that missed a reading starts anew, or its backlog would count as one second's
+   * A meter for each entrance that answered last time. One that missed a reading is reset, or its backlog would count as one second's
    * load.
    */
   #traffic = new Map<string, TrafficMeter>();

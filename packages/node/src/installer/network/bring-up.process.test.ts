@@ -27,11 +27,11 @@ cat /etc/resolv.conf`;
 
 const installer = `
 import { runProgram } from "${new URL("../../host/boot/host.ts", import.meta.url).href}";
-import { networkKeeper } from "${new URL("./bring-up.ts", import.meta.url).href}";
+import { createNicActivator } from "${new URL("./bring-up.ts", import.meta.url).href}";
 import { Neighbours } from "${new URL("./neighbours.ts", import.meta.url).href}";
 const box = { root: process.cwd(), run: runProgram };
 const neighbours = new Neighbours(box, 30);
-await neighbours.listen(await networkKeeper(box, {}, console.log)());
+await neighbours.listen(await createNicActivator(box, {}, console.log)());
 await neighbours.settled(() => {});
 console.log("switch", neighbours.added([{ name: "eth0" }])[0].lldp?.systemName);`;
 

@@ -103,7 +103,11 @@ cat /run/resolv.* >/etc/resolv.conf
 `;
 
 /** Returns a function that sets up the NICs that have appeared since its last call, and names them. */
-export function networkKeeper(host: Host, network: ImageNetwork, warn: (line: string) => void): () => Promise<readonly string[]> {
+export function createNicActivator(
+  host: Host,
+  network: ImageNetwork,
+  warn: (line: string) => void,
+): () => Promise<readonly string[]> {
   const known = new Set<string>();
   let holder: string | undefined;
   const script = join(host.root, "run/aether-lease");

@@ -10,7 +10,7 @@ import { probeAddress } from "../../cluster/client/probe-address.ts";
 import type { MemberConfiguration } from "../../cluster/configuration/member-configuration.ts";
 import { makeJoins, type Joins } from "../../cluster/enrollment/joins.ts";
 import { enroll } from "../../cluster/enrollment/provisioner.ts";
-import { openProvider, refusalOf, type Secrets } from "../../cluster/provider/open.ts";
+import { openProvider, explainFailure, type Secrets } from "../../cluster/provider/open.ts";
 import { makeBalancer } from "./balancer.ts";
 import { makeCall, placesBeside } from "./calls.ts";
 import type { Cloud } from "./executor.ts";
@@ -38,7 +38,7 @@ export async function connectCloud(p: ConnectParts): Promise<CloudConnection | {
     };
   } catch (error) {
     await close();
-    return refusalOf(error);
+    return explainFailure(error);
   }
 }
 

@@ -88,7 +88,7 @@ class CloudInstanceReconciler implements Reconciler {
     return this.#disconnect();
   }
 
-  /** A failure raises a condition, which tells operators of the trouble until a later connection resolves it. */
+  /** A failure raises a condition, which tells operators of it until a later connection resolves it. */
   async #connect(): Promise<void> {
     const { cluster, node, gateway, clock, log } = this.#p;
     const { world, submit, isActive } = this.#context;

@@ -21,16 +21,16 @@ export function entranceBalancers(p: Parts): PeriodicTask {
     name: "load balancers of entrances",
     nextAt: () => nextPoll,
     due: () => {
-      const isLook = p.now() >= nextPoll;
+      const isPollDue = p.now() >= nextPoll;
       const open = [...desiredTargets(p.world)].filter(([name, targets]) => {
         const row = p.world.get(balancers, name)?.row;
-        return isLook || row?.isDone !== true || !isSameJson(row.targets, targets);
+        return isPollDue || row?.isDone !== true || !isSameJson(row.targets, targets);
       });
       if (open.length === 0) return null;
       return async (signal) => {
         let isDone = true;
         for (const [name, targets] of open) isDone = (await reconcile(p, name, targets, signal)) && isDone;
-        if (isLook) nextPoll = p.now() + pollEveryMs;
+        if (isPollDue) nextPoll = p.now() + pollEveryMs;
         return isDone ? nothing : later(null);
       };
     },

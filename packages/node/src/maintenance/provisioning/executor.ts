@@ -3,7 +3,7 @@
  * leader finds what the old one had begun and repeats it: every call is idempotent. An executor lives for one leadership at most.
  *
  * An instance here is a node's machine in the cloud. A node's plan is to submit a command (`say`), to make a call, or to wait. A condition
- * is a trouble that is shown to operators until it is resolved.
+ * is a condition that is shown to operators until it is resolved.
  */
 import {
   RaiseInstanceCondition,

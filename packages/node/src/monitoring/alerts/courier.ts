@@ -90,7 +90,7 @@ export class Courier {
   }
 
   /**
-   * Brings the times of the next notification and the next reminder up to date. They are computed anew when the receiver was changed or a
+   * Brings the times of the next notification and the next reminder up to date. They are computed again when the receiver was changed or a
    * message was delivered. Otherwise only the changed alerts can bring them forward.
    */
   #schedule(row: ReceiverRow, changed: readonly Alert[] | null, now: number, clusterNow: number): void {

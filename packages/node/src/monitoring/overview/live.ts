@@ -151,7 +151,7 @@ export class LiveOverview {
 
   #send(news: Partial<Changes>, index: number): void {
     const now = performance.now();
-    // Without news an empty line of changes is the heartbeat. It goes out early, because this runs only once in `gapMs`.
+    // When nothing changed, an empty line of changes is the heartbeat. It goes out early, because this runs only once in `gapMs`.
     const isDue = Object.keys(news).length > 0 || now - this.#sentAt >= heartbeatMs - 2 * this.#limits.gapMs;
     const line = isDue ? Buffer.from(`${JSON.stringify({ t: "changes", index, now: this.#p.clock(), ...news })}\n`) : null;
     if (isDue) this.#sentAt = now;

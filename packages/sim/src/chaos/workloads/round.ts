@@ -18,7 +18,7 @@ import type { AgentFault, MemberFault, Plan } from "./plan.ts";
 import { checkWrites, lagging, parseWrites, writeForever, type Write } from "./writes.ts";
 
 export interface Report {
-  /** Empty if the round was sound. */
+  /** Empty if the round passed. */
   readonly findings: readonly string[];
   /** Keys are "GROUP: WHAT". */
   readonly counts: Readonly<Record<string, number>>;

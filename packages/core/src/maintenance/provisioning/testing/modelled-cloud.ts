@@ -7,11 +7,10 @@ import { fences } from "../../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../../../kernel/plain-world.ts";
 import { cloudInstances, type CloudInstanceRow } from "../../../cluster/cloud-instance/state.ts";
-import type { NodeRow } from "../../../cluster/member/state.ts";
+import { members as memberTable, type NodeRow } from "../../../cluster/member/state.ts";
 import { registry } from "../../../registry.ts";
 import { clusterId, firstMembers, memberOf, operator } from "../../../testing/rules-bench.ts";
 import type { Act, Call, ProvisioningSettings, Observation } from "../plan.ts";
-import { byName } from "../../../kernel/world.ts";
 
 export interface Machine {
   readonly id: string;
@@ -79,7 +78,7 @@ export class ModelledCloud {
   }
 
   nodes(): readonly NodeRow[] {
-    return [...this.world.all<NodeRow>(byName("node"))].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return [...this.world.all(memberTable)].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   livingOf(node: string): readonly Machine[] {

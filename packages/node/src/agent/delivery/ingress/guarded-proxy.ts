@@ -7,7 +7,7 @@ import { obstacleAt } from "./free-port.ts";
 import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
 import { forever, type Cut, type Proxy, type ProxyProcess, type ProxyTable } from "./ports.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
-import { VirtualAddressKeeper } from "./virtual-address.ts";
+import { VirtualAddressController } from "./virtual-address.ts";
 
 /** What differs between HAProxy and the built-in proxy. */
 export interface ProxyProgram extends Proxy {
@@ -53,7 +53,7 @@ export class GuardedProxy implements ProxyProcess {
   readonly #folder: ProxyFolder;
   readonly #builtinCommand: readonly string[];
   /** Runs keepalived, if the entrances share a virtual address. */
-  readonly #keeper: VirtualAddressKeeper;
+  readonly #virtualAddress: VirtualAddressController;
   #started: (Started & { readonly program: ProxyProgram }) | null = null;
   #table: ProxyTable | null = null;
 
@@ -61,7 +61,7 @@ export class GuardedProxy implements ProxyProcess {
   constructor(folder: ProxyFolder, builtinCommand: readonly string[]) {
     this.#folder = folder;
     this.#builtinCommand = builtinCommand;
-    this.#keeper = new VirtualAddressKeeper(folder);
+    this.#virtualAddress = new VirtualAddressController(folder);
     if (!folder.runs("proxy")) return;
     const started = JSON.parse(folder.read("started.json")) as Omit<Started, "until">;
     this.#started = { ...started, until: 10 * Number(folder.read("lease")), program: this.#programOf(started.kind) };
@@ -101,7 +101,7 @@ export class GuardedProxy implements ProxyProcess {
     this.#started = { ...this.#started, until };
   }
 
-  markFresh = (until: number): void => this.#keeper.markFresh(until);
+  markFresh = (until: number): void => this.#virtualAddress.markFresh(until);
 
   async stop(graceMs: number): Promise<void> {
     if (graceMs > 0 && this.running() !== null) {
@@ -125,12 +125,12 @@ export class GuardedProxy implements ProxyProcess {
     }
     this.#table = table;
     const faults = await this.#program.apply(table);
-    return [...faults, ...(await this.#keeper.keep(virtual))];
+    return [...faults, ...(await this.#virtualAddress.keep(virtual))];
   }
 
   async draining(): ReturnType<Proxy["draining"]> {
     // The entrance polls this method, so this is where a keepalived that has ended is started again.
-    await this.#keeper.keep(this.#table?.settings.virtual);
+    await this.#virtualAddress.keep(this.#table?.settings.virtual);
     return this.#program.draining();
   }
 

@@ -65,7 +65,7 @@ vrrp_instance aether {
 }
 `;
 
-export class VirtualAddressKeeper {
+export class VirtualAddressController {
   readonly #folder: ProxyFolder;
   /** When keepalived was last started, and the pid of the proxy beside which it was. */
   #spawned = { at: -Infinity, beside: 0 };

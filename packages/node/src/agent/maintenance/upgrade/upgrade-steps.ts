@@ -8,7 +8,7 @@ import type { AgentClock, Contact } from "../../ports.ts";
 import type { ArtifactCache } from "../../workloads/artifacts/cache.ts";
 import type { Step, StepContext, StepHandler, StepResult } from "../operation/handler.ts";
 import type { AgentReleases } from "./ports.ts";
-import { isFresh } from "./trial-judge.ts";
+import { isFresh } from "./trial-evaluator.ts";
 
 export interface UpgradePorts {
   readonly releases: AgentReleases;

@@ -20,10 +20,10 @@ export class LazyJobs {
   }
 
   obey(orders: Orders): void {
-    const isNews = this.#loading === undefined && orders.view !== this.#orders?.view;
+    const isNewView = this.#loading === undefined && orders.view !== this.#orders?.view;
     this.#orders = orders;
     this.#jobs?.obey(orders);
-    if (isNews && (this.#hadJobs || jobsInView.entries(orders.view).length > 0)) this.#loading = this.#load();
+    if (isNewView && (this.#hadJobs || jobsInView.entries(orders.view).length > 0)) this.#loading = this.#load();
   }
 
   tasksChanged(): void {

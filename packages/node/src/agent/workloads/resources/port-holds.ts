@@ -2,11 +2,12 @@
  * Holds back ports that workloads have given up. A silent node may still send their traffic there, so no unrelated workload gets them until
  * all nodes have heard of the change (docs/internals/delivery/routing.md, "Held ports").
  * A hold passes two waits of `settleMs`. After the first, every node that was silent when the port was given up has been declared lost. The
- * hold ends after the second, in which none of those nodes may still be lost. Both are judged by the horizon, which comes with each
+ * hold ends after the second, in which none of those nodes may still be lost. Both are decided by the horizon, which comes with each
  * confirmed heartbeat: the member's index in the log, and the node that has been lost for longest.
  */
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { leaseMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { heldPortsFile, type AgentFolder } from "../../folder.ts";
 import type { AgentClock, AgentPorts } from "../../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -38,9 +39,6 @@ interface Hold {
  * which takes up to 160 s when many agents reconnect at once.
  */
 export const settleMs = 300_000;
-
-/** The releases of a service are the workloads NAME-r1, NAME-r2 … */
-const serviceOf = (workload: string): string => workload.replace(/-r\d+$/, "");
 
 export class PortHolds {
   readonly #p: HoldPorts;
@@ -87,7 +85,7 @@ export class PortHolds {
   obstacle({ tenant, workload }: PortUser, port: number): string | null {
     const hold = this.#holds.get(port);
     if (hold === undefined) return null;
-    const mayInherit = serviceOf(hold.owner.workload) === serviceOf(workload) || !this.#isBlocked(hold);
+    const mayInherit = serviceOfWorkload(hold.owner.workload) === serviceOfWorkload(workload) || !this.#isBlocked(hold);
     return hold.owner.tenant === tenant && mayInherit ? null : `port ${port} is held for its last workload: ${this.advice}`;
   }
 

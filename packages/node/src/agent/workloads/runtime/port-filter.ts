@@ -7,13 +7,12 @@ import { canMakeUnified, unifiedPlaceOf } from "./cgroups.ts";
 import { isConfined } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
 import type { Task } from "./runtime.ts";
-import { failureMessage, runTool } from "./tool.ts";
+import { failureMessage, runTool, nft } from "./tool.ts";
 
 /** PROC_CGROUP_INIT_INO. In another namespace, a cgroup's depth is not what its path says, and a rule would match nothing. */
 const hostNamespace = "cgroup:[4026531835]";
 const noCgroup = "the agent cannot make a cgroup of version 2";
 
-const nft = (...words: readonly string[]) => runTool("nft", words, { timeout: 20_000 });
 const tableOf = (task: Pick<Task, "folder">): string => `inet ${basename(runPath(task))}-ports`;
 const withoutTable = (table: string): string => `add table ${table}\ndelete table ${table}`;
 const thisHost = { nft, ephemeralRange: (): string => ephemeralPorts().join("-") };

@@ -35,6 +35,8 @@ export async function runTool(program: string, words: readonly string[], options
   throw new ToolError(`${program} failed: ${why}`, typeof error.code === "number" ? error.code : null);
 }
 
+export const nft = (...words: readonly string[]) => runTool("nft", words, { timeout: 20_000 });
+
 /** The last line that begins with "Error:", else the end of the text. */
 export const lastWords = (text: string): string =>
   ([...text.matchAll(/^Error: (.*)/gm)].at(-1)?.[1] ?? text).trim().replaceAll(/\s+/g, " ").slice(-320);

@@ -12,12 +12,11 @@ import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/
 import { cloudInstances, type CloudInstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
-import type { NodeRow } from "@aether/core/internal/cluster/member/state";
+import { members as memberTable, type NodeRow } from "@aether/core/internal/cluster/member/state";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import type { Answer } from "@aether/store/internal/types";
 import { make as redact } from "effect/Redacted";
-import { byName } from "@aether/core/internal/kernel/world";
 import { makeLog, type Log } from "../../../base/process/log.ts";
 import type { Joins } from "../../../cluster/enrollment/joins.ts";
 import { EnrollmentFailed, type EnrollOptions } from "../../../cluster/enrollment/provisioner.ts";
@@ -161,7 +160,7 @@ export class FleetWorld {
   }
 
   nodes(): readonly NodeRow[] {
-    return [...this.world.all<NodeRow>(byName("node"))].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return [...this.world.all(memberTable)].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** With the token of that machine's user data. Says whether it is on duty then. */

@@ -1,7 +1,7 @@
 /** The nftables table of a bridged machine's port (docs/internals/workloads/vm-networks.md). */
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
-import { failureMessage, runTool } from "../../tool.ts";
+import { failureMessage, nft } from "../../tool.ts";
 
 export interface Port {
   readonly tap: string;
@@ -11,7 +11,6 @@ export interface Port {
   readonly isConfined: boolean;
 }
 
-const nft = (...words: readonly string[]) => runTool("nft", words, { timeout: 20_000 });
 const tableOf = ({ tap }: Port): string => `netdev aether-${tap}`;
 const withoutTable = (port: Port): string => `add table ${tableOf(port)}\ndelete table ${tableOf(port)}`;
 

@@ -1,5 +1,5 @@
 /**
- * Judges an agent on trial by what it says on its control socket. It needs no member: an agent that is not heard fails.
+ * Evaluates an agent on trial by what it says on its control socket. It needs no member: an agent that is not heard fails.
  *
  * A trial must fail early enough for the old release to be heard again, before the lease ends the node's singletons, and before the
  * cluster takes the node for lost and starts its workloads elsewhere.
@@ -18,7 +18,7 @@ const hangMsMax = beatMs;
 /** A restart begins right after a confirmation, which takes up to a second and a half. */
 export const isFresh = ({ heardAt }: Contact, now: number): boolean => heardAt > 0 && now - heardAt <= beatMs / 2;
 
-export class AgentTrialJudge {
+export class AgentTrialEvaluator {
   readonly #release: string;
   #heardAt: number;
   #needsLease: boolean;
@@ -32,7 +32,7 @@ export class AgentTrialJudge {
   }
 
   /** `status`: null when it gave none. `now`: milliseconds since the boot. */
-  judge(status: Pick<AgentStatus, "release" | "contact" | "fault"> | null, now: number): AgentVerdict {
+  evaluate(status: Pick<AgentStatus, "release" | "contact" | "fault"> | null, now: number): AgentVerdict {
     if (status !== null && !isSameRelease(status.release ?? "", this.#release))
       return { v: "failed", why: `it calls itself ${status.release ?? "nothing"}` };
     if (status !== null) this.#fault = status.fault || "it has no session";

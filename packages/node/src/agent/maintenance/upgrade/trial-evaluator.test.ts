@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { leaseMs, lostMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { Contact } from "../../ports.ts";
-import { AgentTrialJudge, type AgentVerdict } from "./trial-judge.ts";
+import { AgentTrialEvaluator, type AgentVerdict } from "./trial-evaluator.ts";
 
 const [release, began] = ["0.7.0+bbbbbbbbbbbb", 1_000_000];
 
@@ -12,11 +12,11 @@ function trial(
   runs = release,
 ): AgentVerdict & { ms: number } {
   const before = { heardAt: began, hasReported: true, needsLease };
-  const judge = new AgentTrialJudge(release, before);
+  const evaluator = new AgentTrialEvaluator(release, before);
   for (let ms = 2_000; ; ms += 100) {
     const said = contactAt(ms);
     const contact = { heardAt: 0, hasReported: false, needsLease, ...said };
-    const verdict = judge.judge(said && { release: runs, contact, fault: "nothing listens there" }, began + ms);
+    const verdict = evaluator.evaluate(said && { release: runs, contact, fault: "nothing listens there" }, began + ms);
     if (verdict.v !== "open" || ms >= 60_000) return { ...verdict, ms };
   }
 }
