@@ -2,7 +2,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { WebSocket } from "ws";
 import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
 import { websocketTls, type ClientTlsOptions } from "../../base/pki/tls.ts";
-import { readRefusal } from "./http-client.ts";
+import { refusalOf } from "./http-client.ts";
 
 const handshakeTimeout = 8_000;
 
@@ -15,7 +15,7 @@ export function openHop(endpoint: string, path: string, tls: ClientTlsOptions): 
       resolve(reject("not_ready", `${endpoint} does not answer: ${message}`, "aether cluster status")),
     );
     ws.once("unexpected-response", (_request, message) => {
-      void readRefusal({ message, endpoint })
+      void refusalOf({ message, endpoint })
         .then(({ rejection }) => resolve(rejection))
         .finally(() => ws.terminate());
     });
