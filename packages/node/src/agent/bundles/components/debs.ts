@@ -83,23 +83,28 @@ async function install(
   await apt("update");
   // apt refuses to work after dpkg was cut. What dpkg cannot configure yet, apt completes.
   await host.run(["dpkg", ...keepConfiguration, "--configure", "--pending"], options);
-  const request = ["install", "--yes", "--no-install-recommends", "--fix-broken", "--reinstall"];
-  request.push(...wanted.map(({ name, version }) => `${name}=${version}`));
-  const simulated = await apt("--simulate", ...request);
-  const listed = (action: string): readonly string[] =>
-    [...simulated.matchAll(new RegExp(`^${action} (\\S+)`, "gm"))].map(([, name = ""]) => name);
-  const succeeded = offered.filter(({ name }) => listed("Inst").includes(name)).flatMap(({ succeeds }) => succeeds);
-  const present = await listPresent(host);
-  const lost = listed("Remv").filter(
-    (name) => ![name, ...(present.get(name)?.provides ?? [])].some((one) => succeeded.includes(one)),
-  );
-  if (lost.length > 0) {
-    const hint = "remove them yourself, or name them in debs so that the bundle has versions that fit";
-    throw new LauncherFault("component", `apt would remove ${listSome(lost, 12)} from this host`, hint);
+  // Apart, because with --fix-broken apt does not add what the named packages need.
+  for (const words of [["--fix-broken"], ["--reinstall", ...wanted.map(({ name, version }) => `${name}=${version}`)]]) {
+    const request = ["install", "--yes", "--no-install-recommends", ...words];
+    const simulated = await apt("--simulate", ...request);
+    const [unpacked, removed] = [listActions(simulated, "Inst"), listActions(simulated, "Remv")];
+    await refuseRemovals(host, removed, offered.filter(({ name }) => unpacked.includes(name)));
+    const replacing = removed.length === 0 ? "" : `, in place of ${listSome(removed)}`;
+    if (unpacked.length > 0) change.note(`packages to unpack: ${unpacked.length}${replacing}`);
+    if (unpacked.length + listActions(simulated, "Conf").length > 0) await apt(...request);
   }
-  const replacing = listed("Remv").length === 0 ? "" : `, in place of ${listSome(listed("Remv"))}`;
-  change.note(`packages to unpack: ${listed("Inst").length}${replacing}`);
-  await apt(...request);
+}
+
+const listActions = (simulated: string, action: "Inst" | "Conf" | "Remv"): readonly string[] =>
+  [...simulated.matchAll(new RegExp(`^${action} (\\S+)`, "gm"))].map(([, name = ""]) => name);
+
+/** apt would remove anything to settle a conflict, also sshd. A package may go only for its successor, as systemd-timesyncd for chrony. */
+async function refuseRemovals(host: LauncherHost, removed: readonly string[], unpacked: readonly Offered[]): Promise<void> {
+  const [present, succeeded] = [await listPresent(host), new Set(unpacked.flatMap(({ succeeds }) => succeeds))];
+  const lost = removed.filter((name) => ![name, ...(present.get(name)?.provides ?? [])].some((one) => succeeded.has(one)));
+  if (lost.length === 0) return;
+  const hint = "remove them yourself, or name them in debs so that the bundle has versions that fit";
+  throw new LauncherFault("component", `apt would remove ${listSome(lost, 12)} from this host`, hint);
 }
 
 /** Returns apt's options for it. */
