@@ -143,6 +143,8 @@ const unreadable = (file: string, error: unknown): LauncherEvent => ({
 });
 
 async function parseRequest(args: readonly string[]) {
+  if (args.some((word) => word.startsWith("--onramp-password")))
+    throw new Error("every user can read a command line: say --secret onramp-password=FILE");
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
   const [word = "", file, ...more] = positionals;
   if (!Object.hasOwn(fileOfVerb, word)) throw new Error(`the commands are ${Object.keys(fileOfVerb).join(", ")}`);
