@@ -118,7 +118,7 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     ]);
     const { outcome, error } = await launch("repair");
     expect({ outcome, error }).toEqual({ outcome: "changed" });
-    expect(await login("onramp", "sudo -n radio; radio-base; systemctl is-active radio", "onramp")).toBe("1\n1\nactive");
+    expect(await login("onramp", "sudo -n radio; radio-base; sudo -n systemctl is-active radio", "onramp")).toBe("1\n1\nactive");
   });
 
   it("sees settings that are in place and not in effect", async () => {
@@ -146,7 +146,7 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     const { error } = resultIn(await login("admin", `sudo ${command("upgrade /root/gnb.role")}`));
     expect(error?.message).toContain(message);
     expect(await on(inodes)).toBe(before);
-    expect(await login("admin", "sudo -n id -u")).toBe("0");
+    expect(await login("admin", "sudo -n id")).toContain("uid=0(root)");
   });
 
   it("keeps somebody's way in when an agent runs it", async () => {
@@ -161,8 +161,16 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     await on("mkdir /etc/systemd/system/radio.service.d; printf '[Service]\\nExecStartPre=/bin/sh /etc/radio.conf\\n' >/etc/systemd/system/radio.service.d/check.conf; systemctl daemon-reload");
     expect(await launch("upgrade /root/gnb.role")).toMatchObject({ outcome: "failed", left: [], error: { hint: "see journalctl -u radio.service" } });
     await expect.poll(() => on("cat /run/band || :")).toBe("78");
-    expect(await login("guest", "sudo -n id -u")).toBe("");
+    expect(await login("guest", "sudo -n id || echo refused")).toBe("refused");
     expect((await launch("check")).outcome).toBe("unchanged");
+  });
+
+  it("leaves nothing of a new unit that does not start", async () => {
+    const path = "/etc/systemd/system/new.service";
+    const text = "[Service]\nType=oneshot\nExecStart=/bin/false\n[Install]\nWantedBy=multi-user.target\n";
+    await offer({ kind: "files", settings: { files: [{ path }], units: ["new.service"] }, files: { [path.slice(1)]: text } });
+    expect(await launch("upgrade /root/gnb.role")).toMatchObject({ outcome: "failed", left: [] });
+    expect(await on("find /etc -name 'new.*'; systemctl is-active radio; systemctl is-enabled radio")).toBe("active\nenabled");
   });
 
   it("resumes after a power cut inside dpkg, and restarts the service whose file has changed", async () => {

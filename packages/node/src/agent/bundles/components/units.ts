@@ -37,14 +37,18 @@ export async function planUnit(host: LauncherHost, name: string, isOutdated: boo
   const enable: Step = {
     text: `${name} is not enabled: enable it`,
     async apply(change) {
-      await change.undo(["systemctl", "disable", name]);
+      await change.undo(wayBack("disable", name));
       await runChecked(host, ["systemctl", "enable", name]);
     },
   };
   const start: Step = {
     text: isRunning ? `${name} runs with files that change: restart it` : `${name} is ${state}: start it`,
     async apply(change) {
-      await noteUndo(change, ["systemctl", isRunning ? "restart" : "stop", name]);
+      // Crashes may have used up the starts that systemd allows it.
+      const reset: Words = ["systemctl", "reset-failed", name];
+      if (isRunning) await change.undo(["systemctl", "restart", name]);
+      await noteUndo(change, isRunning ? reset : wayBack("stop", name));
+      await host.run(reset);
       // Not `start`, which leaves an old process running.
       const { code } = await host.run(["systemctl", "restart", name], { timeoutMs: startTimeoutMs });
       if (code === 0) await sleep(settleMs);
@@ -66,6 +70,14 @@ export async function planUnitEnd(host: LauncherHost, name: string): Promise<rea
   };
   return [{ text: `${name} is no longer in the bundle: stop and disable it`, apply }];
 }
+
+/** They run when a new unit's file is gone again, which systemctl takes for an error. */
+const waysBack = {
+  disable: 'systemctl disable "$1" || rm -f /etc/systemd/system/*.wants/"$1"',
+  stop: 'systemctl stop "$1"; systemctl reset-failed "$1"; ! systemctl is-active --quiet "$1"',
+};
+
+const wayBack = (verb: keyof typeof waysBack, name: string): Words => ["sh", "-c", waysBack[verb], "sh", name];
 
 async function noteUndo(change: HostChange, words: Words): Promise<void> {
   await change.undo(words);

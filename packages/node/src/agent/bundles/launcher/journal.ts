@@ -121,7 +121,7 @@ export class Journal {
     // On a full disk the host must still get its files back.
     await this.record({ type: "undoing", kind }).catch(() => undefined);
     for (const entry of entries) await this.#restore(entry).catch(note);
-    for (const entry of entries) if (entry.type === "undo") await runChecked({ run }, entry.words).catch(note);
+    for (const entry of entries) if (entry.type === "undo") await runChecked({ run }, entry.words, { timeoutMs: 600_000 }).catch(note);
     await this.record({ type: "undone", kind }).catch(() => undefined);
     return faults;
   }
@@ -129,7 +129,7 @@ export class Journal {
   async discard(): Promise<void> {
     // The journal goes first: it must never name a copy that is gone.
     await removeFile(statePath(this.#root, "run/journal"));
-    await rm(statePath(this.#root, "run"), { recursive: true, force: true });
+    for (const name of ["run", "scratch"]) await rm(statePath(this.#root, name), { recursive: true, force: true });
   }
 
   /** A step with no way back is its component's commit point: what it wrote, and what was written for it, stays. */

@@ -1,6 +1,6 @@
 /** One run of the launcher: admit, preflight, stage, plan, apply, verify, and commit or undo (docs/internals/bundles/launcher.md). */
 import { existsSync } from "node:fs";
-import { chmod, rm } from "node:fs/promises";
+import { chmod } from "node:fs/promises";
 import { errnoOf, makeFolder } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile, ComponentKind } from "@aether/core/internal/bundles/format/role-index";
 import type { SignerPolicy } from "@aether/core/internal/identity/signature/trust";
@@ -216,7 +216,6 @@ export class Launch {
 
   async #tidy(journal: Journal, store: Store): Promise<void> {
     await journal.discard();
-    await rm(statePath(this.#root, "scratch"), { recursive: true, force: true });
     const installed = await readInstalled(this.#root);
     await store.prune([installed, installed?.previous].flatMap((kept) => kept?.index ?? []));
   }
