@@ -266,6 +266,7 @@ export const suites: readonly Suite[] = [
     process: [
       "packages/cli/src/cluster/hosts",
       "packages/cloud/src/hosts.process.test.ts",
+      "packages/node/src/agent/bundles/on-host.process.test.ts",
       "packages/cli/src/cluster/upgrade/on-hosts.process.test.ts",
       "packages/cli/src/cluster/upgrade/agents-on-hosts.process.test.ts",
     ],
@@ -278,6 +279,7 @@ export const suites: readonly Suite[] = [
       "packages/node/src/cluster/enrollment",
       "packages/node/src/cluster/upgrade",
       "packages/node/src/agent/maintenance/rollout/packages",
+      "packages/node/src/agent/bundles",
     ],
   },
   {

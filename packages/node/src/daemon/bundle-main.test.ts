@@ -22,10 +22,18 @@ async function makeHost() {
 describe("aetherd bundle", () => {
   it("plans, installs, finds drift and repairs, with Aether's exit codes", async () => {
     const { aetherd, file, signers, write } = await makeHost();
-    expect(await aetherd("install", file)).toMatchObject({ code: 4, stderr: ["error: this host has no signers yet", expect.stringContaining("--signers")] });
+    expect(await aetherd("install", file)).toMatchObject({
+      code: 4,
+      stderr: ["error: this host has no signers yet", expect.stringContaining("--signers")],
+    });
     expect(await aetherd("plan", file, "--signers", signers)).toEqual({
       code: 0,
-      stdout: ["plan gnb 1.1 (sequence 1)", "  files: /etc/motd is missing: write it", "note: this host has no role bundle", "1 step to do; nothing was changed"],
+      stdout: [
+        "plan gnb 1.1 (sequence 1)",
+        "  files: /etc/motd is missing: write it",
+        "note: this host has no role bundle",
+        "1 step to do; nothing was changed",
+      ],
       stderr: [],
     });
     const installed = await aetherd("install", file, "--signers", signers, "--roles", "mgmt,core,ran", "--force");
@@ -41,7 +49,10 @@ describe("aetherd bundle", () => {
   it("refuses a file that is no role bundle, or is not there", async () => {
     const { aetherd, signers, root } = await makeHost();
     for (const path of [signers, join(root, "missing")])
-      expect(await aetherd("install", path)).toMatchObject({ code: 4, stderr: [expect.stringContaining(path), expect.anything()] });
+      expect(await aetherd("install", path)).toMatchObject({
+        code: 4,
+        stderr: [expect.stringContaining(path), expect.anything()],
+      });
   });
 
   it.each([

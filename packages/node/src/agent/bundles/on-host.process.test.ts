@@ -14,9 +14,15 @@ import { makeRepository, type TestDeb } from "./testing/test-debs.ts";
 type Part = NonNullable<TestBundleOptions["components"]>[number];
 
 const password = "a $ecret: of 'ours'";
-const unit = "[Service]\nExecStart=/bin/sh -ec '. /etc/radio.conf; echo $$band >/run/band; exec sleep 9999'\n[Install]\nWantedBy=multi-user.target\n";
+const unit =
+  "[Service]\nExecStart=/bin/sh -ec '. /etc/radio.conf; echo $$band >/run/band; exec sleep 9999'\n[Install]\nWantedBy=multi-user.target\n";
 const base: TestDeb = { name: "radio-base", version: "1" };
-const radio = (version: string, more: Partial<TestDeb> = {}): TestDeb => ({ name: "radio", version, fields: ["Depends: radio-base"], ...more });
+const radio = (version: string, more: Partial<TestDeb> = {}): TestDeb => ({
+  name: "radio",
+  version,
+  fields: ["Depends: radio-base"],
+  ...more,
+});
 const debs = (...all: TestDeb[]): Part => ({ kind: "debs", settings: { packages: ["radio"] }, files: makeRepository(all) });
 const files = (configuration: string): Part => ({
   kind: "files",
@@ -68,7 +74,10 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     role = await offer(
       debs(base, radio("1")),
       { kind: "service_account", settings: { accounts } },
-      { kind: "ssh", settings: { users, drop_ins: { a: "Match User guest\n  X11Forwarding no", b: "PasswordAuthentication no" } } },
+      {
+        kind: "ssh",
+        settings: { users, drop_ins: { a: "Match User guest\n  X11Forwarding no", b: "PasswordAuthentication no" } },
+      },
       { kind: "sudoers", settings: { passwordless: ["onramp"], drop_ins: { "radio.rules": "radio ALL=(root) /usr/bin/radio" } } },
       files("band=78\n"),
     );
@@ -92,7 +101,9 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     const asked = (user: string): string => `sshd -T -C user=${user},host=h,addr=192.0.2.1 | grep ^passwordauth`;
     expect(await on(`${asked("onramp")}; ${asked("admin")}`)).toBe("passwordauthentication yes\npasswordauthentication no");
     await expect.poll(() => on("cat /run/band || :")).toBe("78");
-    expect(await on("stat -c '%U %a' /etc/radio.conf; systemctl is-enabled radio; grep -c '^onramp:\\$' /etc/shadow")).toBe("radio 640\nenabled\n1");
+    expect(await on("stat -c '%U %a' /etc/radio.conf; systemctl is-enabled radio; grep -c '^onramp:\\$' /etc/shadow")).toBe(
+      "radio 640\nenabled\n1",
+    );
     expect(await on("ls /var/lib/apt/lists | grep -c aether; grep -rlFf /root/password /var /etc || :")).toBe("0");
   });
 
@@ -151,15 +162,24 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
 
   it("keeps somebody's way in when an agent runs it", async () => {
     await offer(ssh("AllowUsers guest"));
-    expect((await launch("upgrade /root/gnb.role")).error?.message).toContain("lock out everybody who can log in and become root");
+    expect((await launch("upgrade /root/gnb.role")).error?.message).toContain(
+      "lock out everybody who can log in and become root",
+    );
   });
 
   it("undoes an upgrade whose service does not start, and the old one runs again", async () => {
     await offer(sudoers("guest ALL=(ALL) NOPASSWD: ALL"), files("exit 1\n"));
     await on("rm /run/band");
     // Whether the service has ended yet is a matter of time, unless systemd waits for the check.
-    await on("mkdir /etc/systemd/system/radio.service.d; printf '[Service]\\nExecStartPre=/bin/sh /etc/radio.conf\\n' >/etc/systemd/system/radio.service.d/check.conf; systemctl daemon-reload");
-    expect(await launch("upgrade /root/gnb.role")).toMatchObject({ outcome: "failed", left: [], error: { hint: "see journalctl -u radio.service" } });
+    await on(
+      `cd /etc/systemd/system; mkdir radio.service.d
+      printf '[Service]\\nExecStartPre=/bin/sh /etc/radio.conf\\n' >radio.service.d/check.conf; systemctl daemon-reload`,
+    );
+    expect(await launch("upgrade /root/gnb.role")).toMatchObject({
+      outcome: "failed",
+      left: [],
+      error: { hint: "see journalctl -u radio.service" },
+    });
     await expect.poll(() => on("cat /run/band || :")).toBe("78");
     expect(await login("guest", "sudo -n id || echo refused")).toBe("refused");
     expect((await launch("check")).outcome).toBe("unchanged");
@@ -208,6 +228,8 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     await offer();
     expect((await launch("upgrade /root/gnb.role")).outcome).toBe("changed");
     expect(await login("onramp", "echo in", "onramp")).toBe("");
-    expect(await on("ls /etc/sudoers.d /etc/radio.conf 2>/dev/null | grep -c 'aether\\|radio'; systemctl is-active radio || :")).toBe("0\ninactive");
+    expect(
+      await on("ls /etc/sudoers.d /etc/radio.conf 2>/dev/null | grep -c 'aether\\|radio'; systemctl is-active radio || :"),
+    ).toBe("0\ninactive");
   });
 });

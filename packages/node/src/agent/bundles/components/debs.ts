@@ -88,7 +88,11 @@ async function install(
     const request = ["install", "--yes", "--no-install-recommends", ...words];
     const simulated = await apt("--simulate", ...request);
     const [unpacked, removed] = [listActions(simulated, "Inst"), listActions(simulated, "Remv")];
-    await refuseRemovals(host, removed, offered.filter(({ name }) => unpacked.includes(name)));
+    await refuseRemovals(
+      host,
+      removed,
+      offered.filter(({ name }) => unpacked.includes(name)),
+    );
     const replacing = removed.length === 0 ? "" : `, in place of ${listSome(removed)}`;
     if (unpacked.length > 0) change.note(`packages to unpack: ${unpacked.length}${replacing}`);
     if (unpacked.length + listActions(simulated, "Conf").length > 0) await apt(...request);

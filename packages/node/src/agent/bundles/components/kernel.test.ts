@@ -12,10 +12,18 @@ describe("os_tuning", () => {
       if (name === "sctp") for (const path of ["/sys/module/sctp/x", "/proc/sys/net/sctp/rto_min"]) host.write(path, "1000\n");
       return {};
     };
-    const present = { "/proc/sys/net/ipv4/tcp_rmem": "1\t2\t3\n", "/proc/sys/net/ipv4/conf/eth0.5/rp_filter": "1\n", "/sys/thp": "always [never]\n" };
-    for (const [path, text] of Object.entries({ ...present, "/sys/cpu0/governor": "slow\n", "/sys/cpu1/governor": "slow\n" })) host.write(path, text);
+    const present = {
+      "/proc/sys/net/ipv4/tcp_rmem": "1\t2\t3\n",
+      "/proc/sys/net/ipv4/conf/eth0.5/rp_filter": "1\n",
+      "/sys/thp": "always [never]\n",
+    };
+    for (const [path, text] of Object.entries({ ...present, "/sys/cpu0/governor": "slow\n", "/sys/cpu1/governor": "slow\n" }))
+      host.write(path, text);
     const sysctl = { "net.ipv4.tcp_rmem": "1 2 3", "net.ipv4.conf.eth0/5.rp_filter": "0", "net.sctp.rto_min": "50" };
-    const { steps } = await host.launch("install", tuning({ modules: ["sctp"], sysctl, sysfs: { "/sys/thp": "never", "/sys/cpu*/governor": "fast" } }));
+    const { steps } = await host.launch(
+      "install",
+      tuning({ modules: ["sctp"], sysctl, sysfs: { "/sys/thp": "never", "/sys/cpu*/governor": "fast" } }),
+    );
     expect(steps.map(({ text }) => text).filter((text) => !text.startsWith("/etc"))).toEqual([
       "the module sctp is not loaded: load it",
       "net.ipv4.conf.eth0/5.rp_filter is 1: set it to 0",
@@ -41,10 +49,13 @@ describe("os_tuning", () => {
 });
 
 describe("udev", () => {
-  const rules = (sequence: number, name: string) => signedBundle({ sequence, components: [{ kind: "udev", settings: { rules: { [name]: "#" } } }] });
+  const rules = (sequence: number, name: string) =>
+    signedBundle({ sequence, components: [{ kind: "udev", settings: { rules: { [name]: "#" } } }] });
 
   it("has new rules applied, removes dropped ones, and takes back one that udev would skip", async () => {
-    const host = makeFakeRoot({ udevadm: ([verb]) => ({ stderr: verb === "test" ? "/etc/udev/rules.d/bad.rules:1 Invalid key 'MOD'." : "" }) });
+    const host = makeFakeRoot({
+      udevadm: ([verb]) => ({ stderr: verb === "test" ? "/etc/udev/rules.d/bad.rules:1 Invalid key 'MOD'." : "" }),
+    });
     const listRules = (): string[] => Object.keys(host.snapshot()).filter((path) => path.endsWith(".rules"));
     for (const source of [rules(1, "a.rules"), rules(2, "b.rules")]) await host.launch("install", source);
     expect(host.calls.slice(-3).map((words) => words[1])).toEqual(["control", "trigger", "settle"]);

@@ -121,7 +121,8 @@ export class Journal {
     // On a full disk the host must still get its files back.
     await this.record({ type: "undoing", kind }).catch(() => undefined);
     for (const entry of entries) await this.#restore(entry).catch(note);
-    for (const entry of entries) if (entry.type === "undo") await runChecked({ run }, entry.words, { timeoutMs: 600_000 }).catch(note);
+    for (const entry of entries)
+      if (entry.type === "undo") await runChecked({ run }, entry.words, { timeoutMs: 600_000 }).catch(note);
     await this.record({ type: "undone", kind }).catch(() => undefined);
     return faults;
   }

@@ -20,9 +20,13 @@ const bundle = (sequence: number, texts: Record<string, string> = { "etc/a": `a$
   signedBundle({ sequence, ...more, components: [filesOf(texts), ...(more.components ?? [])] });
 
 /** A host on which the kind `helm`, which comes before `files`, and the kind `depot`, which comes after, have these steps. */
-const hostWith = (planners: { helm?: Planner; depot?: Planner }) => makeFakeRoot({}, { planners: { files: planFiles, ...planners } });
+const hostWith = (planners: { helm?: Planner; depot?: Planner }) =>
+  makeFakeRoot({}, { planners: { files: planFiles, ...planners } });
 const withKind = (kind: "helm" | "depot"): TestBundleOptions => ({ components: [{ kind }] });
-const always = (step: Step): Planner => () => Promise.resolve([step]);
+const always =
+  (step: Step): Planner =>
+  () =>
+    Promise.resolve([step]);
 const failure: Step = { text: "fail", apply: () => Promise.reject(new Error("it broke")) };
 
 describe("before the first step", () => {
@@ -30,8 +34,18 @@ describe("before the first step", () => {
     ["a wrong key", bundle(1, undefined, { signWith: makeKey("mallory") }), "signature", "is not among the signers"],
     ["no signature", bundle(1, undefined, { signWith: [] }), "signature", "is not signed"],
     ["a changed index", { ...bundle(1), indexBytes: bundle(2).indexBytes }, "signature", "signed something else"],
-    ["another release", bundle(1, {}, { requires: { os: { id: "ubuntu", codename: "noble" } } }), "preflight", "runs debian bookworm"],
-    ["another processor", bundle(1, {}, { requires: { architecture: process.arch === "x64" ? "arm64" : "amd64" } }), "preflight", "processor"],
+    [
+      "another release",
+      bundle(1, {}, { requires: { os: { id: "ubuntu", codename: "noble" } } }),
+      "preflight",
+      "runs debian bookworm",
+    ],
+    [
+      "another processor",
+      bundle(1, {}, { requires: { architecture: process.arch === "x64" ? "arm64" : "amd64" } }),
+      "preflight",
+      "processor",
+    ],
     ["too little disk", bundle(1, {}, { requires: { diskBytes: 2 ** 52 } }), "preflight", "needs 4 PiB"],
     ["an old launcher", bundle(1, {}, { requires: { launcher: "9.0.0" } }), "preflight", "needs Aether 9.0.0"],
   ])("%s is refused with a remedy, and nothing is written", async (_, source, reason, message) => {
@@ -76,7 +90,8 @@ describe("before the first step", () => {
     await host.launch("install", bundle(2));
     const other = bundle(1, undefined, { role: "sdcore" });
     const refusals = [];
-    for (const source of [bundle(1), bundle(2, { "etc/a": "other" }), other]) refusals.push((await host.launch("install", source)).error);
+    for (const source of [bundle(1), bundle(2, { "etc/a": "other" }), other])
+      refusals.push((await host.launch("install", source)).error);
     expect(refusals.map((error) => error?.reason)).toEqual(["sequence", "sequence", "role"]);
     expect((await host.launch("repair", bundle(3))).error?.hint).toContain("upgrade");
     expect(host.read("/etc/a")).toBe("a2");
@@ -86,7 +101,10 @@ describe("before the first step", () => {
 
   it.each(["/etc/../../escaped", "/etc/sudoers.d/x", "/etc/ssh/sshd_config"])("a signed bundle cannot write %s", async (path) => {
     const source = signedBundle({ components: [{ kind: "files", settings: { files: [{ path }] } }] });
-    expect(await makeFakeRoot().launch("install", source)).toMatchObject({ outcome: "refused", error: { message: expect.stringContaining("must") } });
+    expect(await makeFakeRoot().launch("install", source)).toMatchObject({
+      outcome: "refused",
+      error: { message: expect.stringContaining("must") },
+    });
   });
 
   it("lets no component write outside the host's tree", async () => {
@@ -111,13 +129,17 @@ describe("a host with a bundle", () => {
   it("is not written to by a plan, a check or a second run", async () => {
     const host = makeFakeRoot();
     const bare = host.snapshot();
-    expect(await host.launch("plan", bundle(1))).toMatchObject({ outcome: "planned", steps: [{ text: "/etc/a is missing: write it" }] });
+    expect(await host.launch("plan", bundle(1))).toMatchObject({
+      outcome: "planned",
+      steps: [{ text: "/etc/a is missing: write it" }],
+    });
     expect(host.snapshot()).toEqual(bare);
     await host.launch("install", bundle(1));
     const installed = host.snapshot();
     const trust = { ...testTrust, signers: [...testTrust.signers, makeKey("new").signer] };
     expect((await host.launch("check", bundle(2), { trust, inputs: { "rke2-mode": "agent" } })).outcome).toBe("drifted");
-    for (const verb of ["install", "upgrade", "repair", "check"] as const) expect((await host.launch(verb, bundle(1))).outcome).toBe("unchanged");
+    for (const verb of ["install", "upgrade", "repair", "check"] as const)
+      expect((await host.launch(verb, bundle(1))).outcome).toBe("unchanged");
     expect(host.snapshot()).toEqual(installed);
   });
 
@@ -151,7 +173,8 @@ describe("a host with a bundle", () => {
   it("uses no damaged copy from its store", async () => {
     const [host, source] = [makeFakeRoot(), bundle(1)];
     await host.launch("install", source);
-    for (const path of ["/etc/a", `${stateFolder}/store/${source.index.components[0]?.files[0]?.digest.slice(7)}`]) host.write(path, "xx");
+    for (const path of ["/etc/a", `${stateFolder}/store/${source.index.components[0]?.files[0]?.digest.slice(7)}`])
+      host.write(path, "xx");
     expect((await host.launch("repair")).error?.hint).toBe("run aetherd bundle repair FILE");
     await host.launch("repair", source);
     expect(host.read("/etc/a")).toBe("a1");
@@ -172,11 +195,17 @@ describe("a run that fails", () => {
     const host = hostWith({ depot: always(failure) });
     await host.launch("install", bundle(1, { "etc/a": "a1", "etc/gone": "g" }));
     symlinkSync("elsewhere", join(host.root, "etc/link"));
-    const result = await host.launch("upgrade", bundle(2, { "etc/a": "a2", "etc/link": "l", "opt/new/b": "b" }, withKind("depot")));
+    const result = await host.launch(
+      "upgrade",
+      bundle(2, { "etc/a": "a2", "etc/link": "l", "opt/new/b": "b" }, withKind("depot")),
+    );
     expect(result).toMatchObject({ outcome: "failed", left: [], error: { message: "depot: it broke" } });
     expect([readlinkSync(join(host.root, "etc/link")), existsSync(join(host.root, "opt"))]).toEqual(["elsewhere", false]);
     expect(await host.launch("check")).toMatchObject({ outcome: "unchanged", bundle: { sequence: 1 } });
-    expect((await readHistory(host.root)).map(({ outcome, error }) => [outcome, error?.message])).toEqual([["changed", undefined], ["failed", "depot: it broke"]]);
+    expect((await readHistory(host.root)).map(({ outcome, error }) => [outcome, error?.message])).toEqual([
+      ["changed", undefined],
+      ["failed", "depot: it broke"],
+    ]);
   });
 
   it("keeps a component up to its last step with no way back, and says so", async () => {
@@ -190,13 +219,18 @@ describe("a run that fails", () => {
   it("does not take a step's success for its effect", async () => {
     const host = hostWith({ helm: always({ text: "nothing is deployed: deploy it", apply: () => Promise.resolve() }) });
     const { outcome, error } = await host.launch("install", bundle(1, {}, withKind("helm")));
-    expect([outcome, error?.message]).toEqual(["failed", "helm is not in effect after its steps: nothing is deployed: deploy it"]);
+    expect([outcome, error?.message]).toEqual([
+      "failed",
+      "helm is not in effect after its steps: nothing is deployed: deploy it",
+    ]);
     expect(await readInstalled(host.root)).toBeNull();
   });
 
   it("notices that a component has broken an earlier one", async () => {
     const host = hostWith({ helm: (_, on) => planFile(on, "/etc/a", "helm's") });
-    expect((await host.launch("install", bundle(1, undefined, withKind("helm")))).error?.message).toContain("helm is not in effect");
+    expect((await host.launch("install", bundle(1, undefined, withKind("helm")))).error?.message).toContain(
+      "helm is not in effect",
+    );
   });
 
   it("tells no secret in an event, a file or a diagnosis", async () => {
@@ -209,7 +243,10 @@ describe("a run that fails", () => {
     await host.launch("install", bundle(1, {}, withKind("helm")), { inputs });
     await host.launch("upgrade", bundle(2, {}, withKind("depot")), { inputs });
     const report = await diagnose({ root: host.root, launcherVersion: "0.6.0" });
-    expect(report).toMatchObject({ installed: expect.arrayContaining(["rke2-mode=agent"]), history: expect.arrayContaining(["  depot: bad token [rke2-token]"]) });
+    expect(report).toMatchObject({
+      installed: expect.arrayContaining(["rke2-mode=agent"]),
+      history: expect.arrayContaining(["  depot: bad token [rke2-token]"]),
+    });
     const paths = Object.keys(host.snapshot()).filter((path) => statSync(join(host.root, path)).isFile());
     expect(paths.filter((path) => host.read(path).includes(secret))).toEqual(["etc/token"]);
     expect(JSON.stringify([report, host.events])).not.toContain(secret);
@@ -233,7 +270,11 @@ describe("a run that is killed", () => {
     return host;
   }
   const version = (sequence: number) =>
-    bundle(sequence, { "etc/a": `a${sequence}`, [`opt/${sequence}/b`]: "b" }, { components: [{ kind: "helm", settings: sequence }] });
+    bundle(
+      sequence,
+      { "etc/a": `a${sequence}`, [`opt/${sequence}/b`]: "b" },
+      { components: [{ kind: "helm", settings: sequence }] },
+    );
   const observe = (host: ReturnType<typeof makeFakeRoot>) => [
     ...["/run/loaded", "/etc/a"].map(host.read),
     ...Object.keys(host.snapshot()).filter((path) => path.endsWith("/b")),
@@ -273,7 +314,10 @@ describe("a run that is killed", () => {
   });
 
   it("is shown as drift, and is rolled back or repaired without the file, also with a torn journal", async () => {
-    for (const [verb, sequence] of [["rollback", 1], ["repair", 2]] as const) {
+    for (const [verb, sequence] of [
+      ["rollback", 1],
+      ["repair", 2],
+    ] as const) {
       const [host, stop] = [makeServiceHost(), new AbortController()];
       await host.launch("install", version(1));
       const options = { signal: stop.signal, onEvent: ({ type }: { type: string }) => type === "verified" && stop.abort() };
