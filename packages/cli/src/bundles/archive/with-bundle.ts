@@ -14,9 +14,9 @@ export async function withBundle<A>(path: string, use: (source: BundleSource) =>
     return await use(source);
   } catch (error) {
     if (source === undefined && errnoOf(error) === "ENOENT")
-      throw new Failure(exit.notFound, `there is no file ${printable(path)}`, "aether bundle build writes ROLE-VERSION.role");
+      throw new Failure(exit.notFound, `there is no file ${printable(path)}`, "name a file ROLE-VERSION.role");
     if (!(error instanceof BadBundle)) throw error;
-    throw new Failure(exit.rejected, printable(error.message), "copy it again, or make it with aether bundle build");
+    throw new Failure(exit.rejected, printable(error.message), "copy or build it again");
   } finally {
     await source?.close();
   }
