@@ -61,7 +61,8 @@ async function startDocker(folder: string) {
   child.stderr.on("data", (chunk: Buffer) => (log += chunk.toString()));
   const closed = once(child, "close");
   onTestFinished(async () => void (child.kill("SIGKILL"), await closed));
-  await expect.poll(() => log, { timeout: 90_000 }).toContain("API listen on");
+  await expect.poll(() => child.exitCode !== null || log.includes("API listen on"), { timeout: 90_000 }).toBe(true);
+  expect(child.exitCode, log.slice(-1_000)).toBeNull();
   return {
     docker: real(`${dockerFolder}/bin/docker`, env, "--host", socket),
     ctr: real(`${dockerFolder}/bin/ctr`, env, "--address", containerd),
