@@ -7,6 +7,7 @@ import { WithHostControl } from "@aether/node/internal/agent/maintenance/host-co
 import { Executor } from "@aether/node/internal/agent/maintenance/operation/executor";
 import { kindsOn } from "@aether/node/internal/agent/maintenance/operation/handlers";
 import { ArtifactCache, type MemberAccess } from "@aether/node/internal/agent/workloads/artifacts/cache";
+import { secretFetcher } from "@aether/node/internal/agent/workloads/resources/fetch-secrets";
 import { makeKey } from "@aether/node/internal/agent/link/keys";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { emptyView } from "@aether/node/internal/agent/link/view";
@@ -76,6 +77,7 @@ export class StandInBox {
       version: "0.6.0",
       program: [process.execPath, join(import.meta.dirname, "../../../node/dist/aetherd.js")],
       artifacts: new ArtifactCache(this.#folder, shared.access),
+      fetchSecrets: secretFetcher(this.#key, () => ({ session: { member: this.access.addresses[0] ?? null }, access: this.access })),
       sessionFault: () => null,
       redial: () => this.#agent?.redial(),
     });

@@ -6,6 +6,7 @@ import { rke2SecretPaths } from "@aether/core/internal/bundles/rke2/view-key";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
@@ -80,6 +81,7 @@ export const list: Run = (call, shell) =>
 export const remove: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
     const [name, force] = [parseName(call, Name), `${call.switched("force")}` as const];
+    await confirm(shell, `this forgets the RKE2 cluster ${name}, and which server was its first`, call.switched("yes"));
     const { index } = await clientOf(api).rke2.remove(name, { query: { force }, idempotencyKey: randomUUID() });
     printResult(call, shell, { name, index }, `RKE2 cluster ${name} is removed; its secrets below rke2/${name}/ stay`);
   });

@@ -1,5 +1,5 @@
 import type { CommandSpec, Group } from "../../base/terminal/command.ts";
-import { tableAndJson, text, texts } from "../../base/terminal/flags.ts";
+import { tableAndJson, text, texts, yes } from "../../base/terminal/flags.ts";
 
 const name = { name: "name", about: "of the RKE2 cluster" };
 
@@ -43,7 +43,7 @@ export const rke2Commands: readonly CommandSpec[] = [
     summary: "Forget an RKE2 cluster; it keeps running, and its secrets stay",
     examples: [{ line: "aether bundle rke2 remove core --force", about: "" }],
     args: [name],
-    flags: [{ name: "force", kind: "switch", about: "although it has a first server" }],
+    flags: [{ name: "force", kind: "switch", about: "although it has a first server" }, yes],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./clusters.ts")).remove }),
   },

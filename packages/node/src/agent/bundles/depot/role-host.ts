@@ -83,10 +83,12 @@ export class RoleHost {
   /** Waits until the cluster gives this node what the bundle needs. */
   async awaitInputs({ index }: BundleSource, call: RoleCall): Promise<Inputs> {
     const hasRke2 = (one: typeof index | undefined): boolean => one?.components.some(({ kind }) => kind === "rke2") === true;
-    if (!hasRke2(index) || hasRke2((await this.readInstalled())?.index)) return {};
+    if (!hasRke2(index)) return {};
     for (;;) {
       const found = await fetchRke2Inputs(call.view(), this.#p.fetchSecrets ?? fetchNothing, call.signal);
       if ("inputs" in found) return found.inputs;
+      // A host that has RKE2 can do with the part and the tokens on its disk.
+      if (hasRke2((await this.readInstalled())?.index)) return {};
       call.waits?.(found.waiting);
       await pause(this.#p.clock, inputsPollMs, call.signal);
     }
