@@ -49,7 +49,12 @@ export const tools: readonly Tool[] = [
   { for: "backups by SFTP", bare: ["libwrap0"], unpack: ["openssh-server"], folder: "aether-sshd", path: ["usr/sbin"] },
   { for: "backups to S3", conda: "rclone", folder: "aether-rclone", path: ["bin"] },
   { for: "image tags and containers", unpack: ["docker-registry"], folder: "aether-registry", path: ["usr/bin"] },
-  { for: "images of role bundles", bare: ["libseccomp2", "libdevmapper1.02.1"], unpack: ["docker.io", "containerd", "runc"], folder: "aether-docker" },
+  {
+    for: "images of role bundles",
+    bare: ["libseccomp2", "libdevmapper1.02.1"],
+    unpack: ["docker.io", "containerd", "runc"],
+    folder: "aether-docker",
+  },
   { for: "charts and wheels of role bundles", bare: ["python3-pip"], conda: "kubernetes-helm", folder: "aether-helm" },
   {
     for: "ports between containers' networks",

@@ -77,7 +77,10 @@ export class StandInBox {
       version: "0.6.0",
       program: [process.execPath, join(import.meta.dirname, "../../../node/dist/aetherd.js")],
       artifacts: new ArtifactCache(this.#folder, shared.access),
-      fetchSecrets: secretFetcher(this.#key, () => ({ session: { member: this.access.addresses[0] ?? null }, access: this.access })),
+      fetchSecrets: secretFetcher(this.#key, () => ({
+        session: { member: this.access.addresses[0] ?? null },
+        access: this.access,
+      })),
       sessionFault: () => null,
       redial: () => this.#agent?.redial(),
     });
