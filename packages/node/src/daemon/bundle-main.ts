@@ -115,7 +115,10 @@ export async function bundleMain(
   for (const text of notes) onEvent({ type: "note", text });
   const source = await (file === undefined
     ? undefined
-    : openBundle(file).catch((error: unknown) => void onEvent(unreadable(file, error))));
+    : openBundle(file).catch((error: unknown) => {
+        onEvent(unreadable(file, error));
+        return undefined;
+      }));
   if (file !== undefined && source === undefined && verb !== "diagnose") return exitCodeOf.refused;
   const run = { ...given, source, signal, launcherVersion: version, root: env["AETHER_ROOT"] || "/" };
   try {
