@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 import { operatorIn } from "../../testing/hosts-operator.ts";
@@ -26,6 +27,7 @@ export class Site {
       execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", this.#key(key)]);
     writeFileSync(join(this.stick, "allowed_signers"), `release ${readFileSync(`${this.#key("release")}.pub`, "utf8")}`);
     this.operator.runMs = this.#builder.runMs = 3_000_000;
+    this.#builder.env["XDG_CACHE_HOME"] = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
     for (const name of ["http_proxy", "https_proxy", "no_proxy"]) this.#builder.env[name] = process.env[name] ?? "";
   }
 

@@ -1,0 +1,158 @@
+/**
+ * The story of docs/start/three-hosts-offline.md on three guests, and what may go wrong afterwards. Each step builds on those before it.
+ * What counts is what the guests' own dpkg, sshd, sudo, udev, sysctl, Docker and Helm say.
+ */
+import assert from "node:assert/strict";
+import { waitFor } from "../../base/terminal/wait.ts";
+import type { DebianGuest } from "./debian-guest.ts";
+import type { Site } from "./site.ts";
+import { killAtEachStep, listOpenPorts, on, unpackLauncher } from "./test-host.ts";
+
+export interface ThreeHosts {
+  readonly site: Site;
+  readonly mgmt: DebianGuest;
+  /** It is pushed the role gnb. */
+  readonly radio: DebianGuest;
+  /** It pulls the role core. */
+  readonly core: DebianGuest;
+  /** The name of the image that gnb has. */
+  readonly image: string;
+}
+
+const [stick, signers] = ["/media/stick", "/media/stick/allowed_signers"];
+const slowly = { withinMs: 1_200_000, everyMs: 3_000 };
+
+const listChangedKinds = (events: string): readonly string[] => {
+  const { steps } = JSON.parse(events.trim().split("\n").at(-1) ?? "") as { steps: readonly { kind: string }[] };
+  return [...new Set(steps.map(({ kind }) => kind))];
+};
+
+/** `version` is in each value of the role. */
+async function confirmGnb({ site, radio, image }: ThreeHosts, version: number): Promise<void> {
+  const said = await on(
+    radio,
+    `dpkg-query -W -f '\${Status}\\n' sudo docker.io hello; dpkg --audit; dpkg --verify sudo hello
+/usr/sbin/sshd -T -C user=field,host=h,addr=192.0.2.1 | grep '^clientaliveinterval'
+cat /proc/sys/net/core/rmem_max
+readlink /dev/radio${version}
+docker run --rm --pull never ${image} echo from a container
+docker info --format '{{.Labels}}'
+cat /run/gnb.started`,
+  );
+  const installed = "install ok installed";
+  const expected = [`clientaliveinterval ${100 + version}`, `2500000${version}`, "null", "from a container", `[gnb=${version}]`, `band ${version}`];
+  assert.deepEqual(said.trim().split("\n"), [installed, installed, installed, ...expected]);
+  assert.equal(await site.lab.sh(`ssh -F ssh_config field@${radio.address} sudo -n id -un`), "root\n");
+}
+
+async function confirmCore({ core }: ThreeHosts): Promise<void> {
+  assert.match(await on(core, "helm template field /var/lib/aether-ops/helm-charts/core"), /name: field-core/);
+}
+
+/** Names, sizes, times and inodes of what a role writes, and the processes that it starts. */
+const fingerprint = `find /etc /usr/local /opt/aether-commands /var/lib/dpkg/status /var/lib/aether-bundle -type f -printf '%p %s %T@ %i\\n' | sort | md5sum
+systemctl show -p MainPID -p InvocationID docker ssh gnb aether-agent aetherd aether-claim`;
+
+export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>>> = {
+  async "the management bundle is installed from the stick, and only its claim answers"({ mgmt }) {
+    assert.equal(await on(mgmt, "ip route show default; command -v sudo node aether || true"), "");
+    await on(mgmt, unpackLauncher(`${stick}/management-1.role`, signers));
+    await on(mgmt, `/root/aether/bin/aetherd bundle install ${stick}/management-1.role --signers ${signers}`);
+    assert.deepEqual(await listOpenPorts(mgmt), ["22", "7400"]);
+  },
+
+  async "the code on its console lets the operator in, who finds the other roles"({ site, mgmt }) {
+    // The last one before a prompt is the login's banner, and not only the line that scrolls away.
+    const code = await waitFor({ ...slowly, what: "the login prompt has a code" }, async () => {
+      const found = /Debian GNU\/Linux[^\n]*\s+Aether:[^]*?code: (\S+)[^]*?login:/.exec(mgmt.console)?.[1];
+      return found === undefined ? { waiting: mgmt.console.slice(-500) } : { ready: found };
+    });
+    await site.aether(`cluster claim ${mgmt.address} --code ${code} --timeout 20m`);
+    assert.match(await site.aether("bundle list"), /^core .*\ngnb /m);
+  },
+
+  async "a changed byte and a wrong key are refused, and leave a bare host bare"({ radio }) {
+    const install = (file: string) => on(radio, `/root/aether/bin/aetherd bundle install ${file} --signers ${signers}`, 4);
+    await on(radio, unpackLauncher(`${stick}/gnb-1.role`, signers));
+    const before = await on(radio, "find /etc /usr/local /var/lib/dpkg -type f -printf '%p %T@\\n' | sort | md5sum");
+    assert.match(await install(`${stick}/gnb-3.role`), /no valid signature/);
+    assert.match(await install(`${stick}/gnb-1-changed.role`), /is damaged/);
+    assert.equal(await on(radio, "find /etc /usr/local /var/lib/dpkg -type f -printf '%p %T@\\n' | sort | md5sum"), before);
+    await on(radio, "rm -rf /root/aether /var/lib/aether-bundle");
+  },
+
+  async "a second guest is pushed its role"(hosts) {
+    const { site, radio } = hosts;
+    assert.match(await site.aether(`node bootstrap root@${radio.address} --role gnb --timeout 20m`), /node radio is on duty, with gnb 1/);
+    await confirmGnb(hosts, 1);
+  },
+
+  async "a third guest pulls its own"(hosts) {
+    const { site, mgmt, core } = hosts;
+    const { stdout: token } = await site.operator.run("agent", "token", "create", "--role-bundle", "core", "--quiet");
+    await on(core, `${unpackLauncher(`${stick}/management-1.role`, signers)} -C /opt`);
+    await on(core, `/opt/aether/bin/aether agent join ${mgmt.address}:8400 --timeout 20m --token ${token}`);
+    assert.match(await site.aether("bundle status core --watch"), /^ +fetch [^]*^ +helm /m);
+    await confirmCore(hosts);
+  },
+
+  async "a second run changes nothing"({ mgmt, radio, core }) {
+    const roles = [[mgmt, "management"], [radio, "gnb"], [core, "core"]] as const;
+    await Promise.all(
+      roles.map(async ([host, role]) => {
+        const before = await on(host, fingerprint);
+        assert.match(await on(host, `aetherd bundle install ${stick}/${role}-1.role -o json`), /"outcome":"unchanged"/);
+        assert.equal(await on(host, fingerprint), before);
+      }),
+    );
+  },
+
+  async "each kind of drift is found and repaired"(hosts) {
+    const { radio, core, image } = hosts;
+    const onRadio = {
+      debs: "echo >>/usr/bin/hello",
+      service_account: "usermod --shell /usr/sbin/nologin field",
+      ssh: "sed -i 's/ClientAliveInterval .*/ClientAliveInterval 9/' /etc/ssh/sshd_config.d/*aether*",
+      sudoers: "rm /etc/sudoers.d/*aether*",
+      udev: "rm /etc/udev/rules.d/70-radio.rules /dev/radio1",
+      os_tuning: "sysctl -q net.core.rmem_max=100000",
+      docker: "echo {} >/etc/docker/daemon.json",
+      images: `docker rmi ${image}`,
+      files: "echo band 0 >/etc/gnb.conf; systemctl restart gnb",
+      aether: "echo >>$(echo /opt/aether-commands/*/aether.js)",
+    };
+    const onCore = { helm: "rm /usr/local/bin/helm", charts: "echo broken >/var/lib/aether-ops/helm-charts/core/Chart.yaml" };
+    const drifts = [[radio, onRadio], [core, onCore]] as const;
+    await Promise.all(
+      drifts.map(async ([host, changes]) => {
+        await on(host, Object.values(changes).join("\n"));
+        assert.deepEqual(listChangedKinds(await on(host, "aetherd bundle check -o json", 1)), Object.keys(changes));
+        await on(host, "aetherd bundle repair");
+      }),
+    );
+    await confirmGnb(hosts, 1);
+    await confirmCore(hosts);
+  },
+
+  async "an upgrade resumes after a kill at each step"(hosts) {
+    const kinds = await killAtEachStep(hosts.radio, `aetherd bundle upgrade ${stick}/gnb-2.role`);
+    assert.deepEqual([...new Set(kinds)], ["debs", "service_account", "ssh", "sudoers", "udev", "os_tuning", "docker", "files"]);
+    await confirmGnb(hosts, 2);
+  },
+
+  async "an older sequence is refused"({ radio }) {
+    assert.match(await on(radio, `aetherd bundle install ${stick}/gnb-1.role`, 4), /is older than/);
+  },
+
+  async "after a power cut the host is its role again, and a node"(hosts) {
+    const { site, radio } = hosts;
+    await radio.powerOff();
+    await radio.powerOn();
+    await on(radio, "systemctl is-system-running --wait");
+    await confirmGnb(hosts, 2);
+    await waitFor({ ...slowly, what: "radio reports its new role" }, async () => {
+      const said = await site.aether("bundle status");
+      return /^radio +gnb +installed +2 +0 /m.test(said) ? { ready: null } : { waiting: said };
+    });
+  },
+};
