@@ -1,4 +1,5 @@
 /** Builds one system image ahead of the tests that boot it. If that fails, they try again and say why. */
+import { debianGuestImage, debianGuestObstacle } from "../packages/cli/src/bundles/testing/debian-guest.ts";
 import { prebuildLab } from "../packages/cli/src/metal/lab/testing/prebuild.ts";
 import { labObstacle as machinesObstacle } from "../packages/cli/src/metal/lab/testing/tutorial.ts";
 import { debianRoot } from "../packages/cloud/src/testing/hosts/debian-root.ts";
@@ -10,3 +11,4 @@ if (image === "hosts" && labObstacle() === null) await debianRoot();
 if (image === "guest" && guestObstacle() === null) await guestImage();
 if (image === "openzfs" && guestObstacle() === null) await openZfsArchive();
 if (image === "lab" && machinesObstacle() === null) await prebuildLab();
+if (image === "debian" && debianGuestObstacle() === null) await Promise.all([debianRoot(), debianGuestImage()]);

@@ -13,7 +13,11 @@ export interface Suite {
   /** What one of its process tests takes of the computer (`costs` in jobs.ts). Default: `cluster`. */
   readonly cost?: "light" | "core" | "alone";
   /** The system image that is built before it (.ci/build-image.ts). */
-  readonly image?: "hosts" | "guest" | "openzfs" | "lab";
+  readonly image?: "hosts" | "guest" | "openzfs" | "lab" | "debian";
   /** The share of its recorded time that it takes with AETHER_TESTS=short, as in CI. */
   readonly short?: number;
 }
+
+/** Their folders in the packages that hold their rules, the leader's part, the node's part and the commands. */
+export const domains = (...names: readonly string[]): readonly string[] =>
+  ["core/src", "node/src", "node/src/agent", "cli/src"].flatMap((place) => names.map((name) => `packages/${place}/${name}`));

@@ -2,11 +2,8 @@
  * The test suites, in the order of their priority in CI. See docs/internals/testing.md.
  * A path names a file, or a folder with all that is in it. A test file belongs to the suite that names it by the longest path.
  */
-import type { Suite } from "./suite.ts";
-
-/** Their folders in the packages that hold their rules, the leader's part, the node's part and the commands. */
-const domains = (...names: readonly string[]): readonly string[] =>
-  ["core/src", "node/src", "node/src/agent", "cli/src"].flatMap((place) => names.map((name) => `packages/${place}/${name}`));
+import { longSuites } from "./long-suites.ts";
+import { domains, type Suite } from "./suite.ts";
 
 export const suites: readonly Suite[] = [
   {
@@ -268,8 +265,13 @@ export const suites: readonly Suite[] = [
       "packages/node/src/agent/bundles/on-host.process.test.ts",
       "packages/cli/src/cluster/upgrade/on-hosts.process.test.ts",
       "packages/cli/src/cluster/upgrade/agents-on-hosts.process.test.ts",
+      "packages/cli/src/bundles/bootstrap",
     ],
     covers: [
+      "packages/cli/src/bundles/bootstrap",
+      "packages/cli/src/cluster/claim",
+      "packages/node/src/bundles/claim",
+      "packages/node/src/agent/bundles/components/aether",
       "packages/cloud/src/hosts",
       "packages/cloud/src/testing/hosts",
       "packages/cli/src/cluster/hosts",
@@ -361,39 +363,5 @@ export const suites: readonly Suite[] = [
       "packages/cli/src/monitoring/dashboard",
     ],
   },
-  {
-    name: "lab",
-    about: "two emulated machines, from empty disks to nodes",
-    cost: "alone",
-    image: "lab",
-    process: ["packages/cli/src/metal/lab", "packages/cli/src/metal/image/trial-boot.process.test.ts"],
-    covers: [...domains("metal"), "packages/node/src/installer", "packages/node/src/host"],
-  },
-  {
-    name: "rollouts",
-    about: "an emulated machine through good and broken systems, and power cuts",
-    cost: "alone",
-    image: "lab",
-    process: ["packages/cli/src/maintenance/rollout/in-lab.process.test.ts"],
-    covers: [
-      "packages/node/src/agent/maintenance/rollout",
-      "packages/node/src/agent/maintenance/system-transfer",
-      "packages/node/src/host/boot",
-      "packages/cli/src/metal/image",
-      "packages/cli/src/maintenance/rollout/testing",
-      "docs/start/break-a-release.md",
-    ],
-  },
-  {
-    name: "openzfs",
-    about: "disk drivers on real OpenZFS, LVM and NFS",
-    cost: "core",
-    image: "openzfs",
-    process: ["packages/node/src/storage/replication/storage-guest.process.test.ts"],
-    covers: [
-      "packages/node/src/agent/storage",
-      "packages/node/src/storage/replication/testing",
-      "packages/node/src/testing/guest",
-    ],
-  },
+  ...longSuites,
 ];

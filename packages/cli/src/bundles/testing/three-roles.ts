@@ -1,12 +1,9 @@
 /** The roles of three-hosts.ts. Each version of gnb differs in every component that has a value of its own. */
 import { closeSync, copyFileSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { buildExampleImage, pushArchive, startRegistry } from "@aether/node/internal/testing/image-registry";
+import { helmRelease, serveFiles } from "../gather/testing/services.ts";
 import type { Site } from "./site.ts";
-
-export interface Sources {
-  readonly image: string;
-  readonly helm: { readonly version: string; readonly source: string };
-}
 
 const unit = `[Service]
 Type=oneshot
@@ -33,8 +30,24 @@ const gnb = (version: number, image: string, key: string) => ({
   aether: { mode: "agent" },
 });
 
+/** Resolves with the name of gnb's image, whose registry is gone by then. */
+export async function buildThreeRoles(site: Site): Promise<string> {
+  const { version, files } = helmRelease();
+  const [registry, releases] = [await startRegistry(site.specs), await serveFiles(files)];
+  try {
+    buildExampleImage(join(site.specs, "image.tar"));
+    await pushArchive(registry, "gnb", join(site.specs, "image.tar"));
+    const image = `${registry.host}/gnb:latest`;
+    await buildAll(site, image, { version, source: releases.url });
+    return image;
+  } finally {
+    releases.close();
+    await registry.close();
+  }
+}
+
 /** Beside the three roles the stick gets gnb 2, gnb 3 with a stranger's signature, and gnb 1 with a changed byte. */
-export async function buildThreeRoles(site: Site, { image, helm }: Sources): Promise<void> {
+async function buildAll(site: Site, image: string, helm: object): Promise<void> {
   const key = readFileSync(join(site.lab.folder, "key.pub"), "utf8").trim();
   const chart = join(site.specs, "chart");
   mkdirSync(join(chart, "templates"), { recursive: true });

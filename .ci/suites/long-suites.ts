@@ -1,0 +1,48 @@
+/** The end of table.ts: suites that install whole systems under emulation. */
+import { domains, type Suite } from "./suite.ts";
+
+export const longSuites: readonly Suite[] = [
+  {
+    name: "lab",
+    about: "two emulated machines, from empty disks to nodes",
+    cost: "alone",
+    image: "lab",
+    process: ["packages/cli/src/metal/lab", "packages/cli/src/metal/image/trial-boot.process.test.ts"],
+    covers: [...domains("metal"), "packages/node/src/installer", "packages/node/src/host"],
+  },
+  {
+    name: "rollouts",
+    about: "an emulated machine through good and broken systems, and power cuts",
+    cost: "alone",
+    image: "lab",
+    process: ["packages/cli/src/maintenance/rollout/in-lab.process.test.ts"],
+    covers: [
+      "packages/node/src/agent/maintenance/rollout",
+      "packages/node/src/agent/maintenance/system-transfer",
+      "packages/node/src/host/boot",
+      "packages/cli/src/metal/image",
+      "packages/cli/src/maintenance/rollout/testing",
+      "docs/start/break-a-release.md",
+    ],
+  },
+  {
+    name: "openzfs",
+    about: "disk drivers on real OpenZFS, LVM and NFS",
+    cost: "core",
+    image: "openzfs",
+    process: ["packages/node/src/storage/replication/storage-guest.process.test.ts"],
+    covers: [
+      "packages/node/src/agent/storage",
+      "packages/node/src/storage/replication/testing",
+      "packages/node/src/testing/guest",
+    ],
+  },
+  {
+    name: "bundles",
+    about: "three bare Debian guests without internet get their roles, drift, and are repaired",
+    cost: "alone",
+    image: "debian",
+    process: ["packages/cli/src/bundles/guests.process.test.ts"],
+    covers: [...domains("bundles"), "packages/node/src/host/role-bundle", "packages/cli/src/cluster/claim"],
+  },
+];
