@@ -29,6 +29,7 @@ Examples:
 
 Commands:
   plan FILE         verify the bundle and print the steps; writes nothing
+  stage FILE        verify the bundle and store it on the host; installs nothing
   install FILE      make the host so; resumes a run that was cut
   upgrade FILE      the same, but only on a host that has the role
   check [FILE]      print how the host has drifted; writes nothing
@@ -62,6 +63,7 @@ Exit codes:
 
 const fileOfVerb = {
   plan: "needed",
+  stage: "needed",
   install: "needed",
   upgrade: "needed",
   check: "optional",
