@@ -69,7 +69,9 @@ cat steps last; exit 1`,
 
 /** The TCP and UDP ports at which anything listens for other hosts. */
 export async function listOpenPorts(host: TestHost): Promise<readonly string[]> {
-  const addresses = (await on(host, "ss -Hltun | awk '{ print $5 }'")).trim().split("\n");
-  const ports = addresses.filter((address) => !/^(?:127\.|\[::1\])/.test(address)).map((address) => address.replace(/.*:/, ""));
+  // Hexadecimal, with the bytes of each word reversed. A socket that listens has no remote port.
+  const sockets = (await on(host, "cat /proc/net/tcp* /proc/net/udp /proc/net/udp6")).matchAll(/: (\w+):(\w+) 0+:0000 /g);
+  const isLoopback = /^(?:\w{6}7F|0{24}01000000)$/;
+  const ports = [...sockets].flatMap(([, address = "", port = ""]) => (isLoopback.test(address) ? [] : `${Number.parseInt(port, 16)}`));
   return [...new Set(ports)].toSorted();
 }
