@@ -7,7 +7,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { signedBundle, testKey } from "@aether/node/internal/agent/bundles/testing/fake-root";
 import { buildRepository, type DebianRoot } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
+import { writeArchive } from "@aether/node/internal/host/role-bundle/write";
 import type { BackupTaken } from "../base/context/api.ts";
 import { makeTestBundle } from "../testing/releases.ts";
 import { ShiftedClock } from "../testing/shifted-clock.ts";
@@ -209,6 +211,26 @@ function machines(): void {
     await journey.aether(`apply ${fleet} --yes`);
     await journey.aether("rollout status all --watch");
     expect(updated()).toEqual(["n1", "n2", "n3"]);
+  });
+
+  step("all machines get a role from the depot in turn", async () => {
+    const at = (name: string): string => join(journey.operator.folder, name);
+    for (const disk of disks.values()) {
+      disk.write("etc/os-release", "ID=debian\nVERSION_CODENAME=bookworm\n");
+      disk.write("etc/passwd", `root:x:${process.getuid?.()}:${process.getgid?.()}::/root:/bin/sh\n`);
+      disk.write("etc/group", `root:x:${process.getgid?.()}:\n`);
+    }
+    const motd = { kind: "files", settings: { files: [{ path: "/etc/motd" }] }, files: { "etc/motd": "a guestbook's host" } } as const;
+    await writeArchive(at("web.role"), signedBundle({ role: "web", components: [motd] }));
+    writeFileSync(at("allowed_signers"), `release ${testKey.signer.key}\n`);
+    writeFileSync(at("fleet.toml"), '[host_deployments.all]\nsystem = { driver = "bundle", role = "web" }\nsoak = "0s"\n');
+    await journey.aether(`cluster signer set ${at("allowed_signers")}`);
+    await journey.aether(`bundle push ${at("web.role")}`);
+    await journey.aether(`apply ${at("fleet.toml")} --yes`);
+    await expect.poll(() => [...disks.values()].map((disk) => disk.read("etc/motd")), patiently).toEqual(Array(3).fill("a guestbook's host"));
+    await journey.aether("rollout status all --watch");
+    // The release of a later step is not signed.
+    await journey.aether("cluster signer remove --yes");
   });
 }
 

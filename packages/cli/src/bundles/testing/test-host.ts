@@ -41,7 +41,7 @@ export const labHost = (lab: HostsLab, name: string, address: string): TestHost 
 export const unpackLauncher = (file: string, signers: string): string => `cd /root
 tar -xf ${file} index.json signatures launcher.tar.gz
 ssh-keygen -Y verify -f ${signers} -I release -n aether-bundle -s signatures/1.sig <index.json
-grep -q "$(sha256sum <launcher.tar.gz | cut -c1-64)" index.json
+sed -n '/^ "launcher": {/,/}/s/.*"sha256:\\(.*\\)".*/\\1  launcher.tar.gz/p' index.json | sha256sum -c
 tar -xzf launcher.tar.gz`;
 
 /**
