@@ -220,14 +220,20 @@ function machines(): void {
       disk.write("etc/passwd", `root:x:${process.getuid?.()}:${process.getgid?.()}::/root:/bin/sh\n`);
       disk.write("etc/group", `root:x:${process.getgid?.()}:\n`);
     }
-    const motd = { kind: "files", settings: { files: [{ path: "/etc/motd" }] }, files: { "etc/motd": "a guestbook's host" } } as const;
+    const motd = {
+      kind: "files",
+      settings: { files: [{ path: "/etc/motd" }] },
+      files: { "etc/motd": "a guestbook's host" },
+    } as const;
     await writeArchive(at("web.role"), signedBundle({ role: "web", components: [motd] }));
     writeFileSync(at("allowed_signers"), `release ${testKey.signer.key}\n`);
     writeFileSync(at("fleet.toml"), '[host_deployments.all]\nsystem = { driver = "bundle", role = "web" }\nsoak = "0s"\n');
     await journey.aether(`cluster signer set ${at("allowed_signers")}`);
     await journey.aether(`bundle push ${at("web.role")}`);
     await journey.aether(`apply ${at("fleet.toml")} --yes`);
-    await expect.poll(() => [...disks.values()].map((disk) => disk.read("etc/motd")), patiently).toEqual(Array(3).fill("a guestbook's host"));
+    await expect
+      .poll(() => [...disks.values()].map((disk) => disk.read("etc/motd")), patiently)
+      .toEqual(Array(3).fill("a guestbook's host"));
     await journey.aether("rollout status all --watch");
     // The release of a later step is not signed.
     await journey.aether("cluster signer remove --yes");

@@ -72,6 +72,8 @@ export async function listOpenPorts(host: TestHost): Promise<readonly string[]> 
   // Hexadecimal, with the bytes of each word reversed. A socket that listens has no remote port.
   const sockets = (await on(host, "cat /proc/net/tcp* /proc/net/udp /proc/net/udp6")).matchAll(/: (\w+):(\w+) 0+:0000 /g);
   const isLoopback = /^(?:\w{6}7F|0{24}01000000)$/;
-  const ports = [...sockets].flatMap(([, address = "", port = ""]) => (isLoopback.test(address) ? [] : `${Number.parseInt(port, 16)}`));
+  const ports = [...sockets].flatMap(([, address = "", port = ""]) =>
+    isLoopback.test(address) ? [] : `${Number.parseInt(port, 16)}`,
+  );
   return [...new Set(ports)].toSorted();
 }

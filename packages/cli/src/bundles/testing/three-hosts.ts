@@ -40,7 +40,14 @@ docker info --format '{{.Labels}}'
 cat /run/gnb.started`,
   );
   const installed = "install ok installed";
-  const expected = [`clientaliveinterval ${100 + version}`, `2500000${version}`, "null", "from a container", `[gnb=${version}]`, `band ${version}`];
+  const expected = [
+    `clientaliveinterval ${100 + version}`,
+    `2500000${version}`,
+    "null",
+    "from a container",
+    `[gnb=${version}]`,
+    `band ${version}`,
+  ];
   assert.deepEqual(said.trim().split("\n"), [installed, installed, installed, ...expected]);
   assert.equal(await site.lab.sh(`ssh -F ssh_config field@${radio.address} sudo -n id -un`), "root\n");
 }
@@ -83,7 +90,10 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
 
   async "a second guest is pushed its role"(hosts) {
     const { site, radio } = hosts;
-    assert.match(await site.aether(`node bootstrap root@${radio.address} --role gnb --timeout 20m`), /node radio is on duty, with gnb 1/);
+    assert.match(
+      await site.aether(`node bootstrap root@${radio.address} --role gnb --timeout 20m`),
+      /node radio is on duty, with gnb 1/,
+    );
     await confirmGnb(hosts, 1);
   },
 
@@ -97,7 +107,11 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
   },
 
   async "a second run changes nothing"({ mgmt, radio, core }) {
-    const roles = [[mgmt, "management"], [radio, "gnb"], [core, "core"]] as const;
+    const roles = [
+      [mgmt, "management"],
+      [radio, "gnb"],
+      [core, "core"],
+    ] as const;
     await Promise.all(
       roles.map(async ([host, role]) => {
         const before = await on(host, fingerprint);
@@ -122,7 +136,10 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
       aether: "echo >>$(echo /opt/aether-commands/*/aether.js)",
     };
     const onCore = { helm: "rm /usr/local/bin/helm", charts: "echo broken >/var/lib/aether-ops/helm-charts/core/Chart.yaml" };
-    const drifts = [[radio, onRadio], [core, onCore]] as const;
+    const drifts = [
+      [radio, onRadio],
+      [core, onCore],
+    ] as const;
     await Promise.all(
       drifts.map(async ([host, changes]) => {
         await on(host, Object.values(changes).join("\n"));

@@ -52,7 +52,10 @@ async function buildAll(site: Site, image: string, helm: object): Promise<void> 
   const chart = join(site.specs, "chart");
   mkdirSync(join(chart, "templates"), { recursive: true });
   writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: core\nversion: 1.0.0\n");
-  writeFileSync(join(chart, "templates/map.yaml"), "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Release.Name }}-core\n");
+  writeFileSync(
+    join(chart, "templates/map.yaml"),
+    "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Release.Name }}-core\n",
+  );
   site.writeSpec("gnb", 1, gnb(1, image, key));
   site.writeSpec("core", 1, { helm, helm_charts: [{ name: "core", path: "chart" }], aether: { mode: "agent" } });
   site.writeSpec("management", 1, { aether: { mode: "management" }, depot: { bundles: ["gnb.yaml", "core.yaml"] } });
