@@ -57,7 +57,8 @@ async function confirmCore({ core }: ThreeHosts): Promise<void> {
 }
 
 /** Names, sizes, times and inodes of what a role writes, and the processes that it starts. */
-const fingerprint = `find /etc /usr/local /opt/aether-commands /var/lib/dpkg/status /var/lib/aether-bundle -type f -printf '%p %s %T@ %i\\n' | sort | md5sum
+const fingerprint = `cd /; find etc usr/local opt/aether-commands var/lib/dpkg/status var/lib/aether-bundle -type f -printf '%p %s %T@ %i\\n' |
+sort | md5sum
 systemctl show -p MainPID -p InvocationID docker ssh gnb aether-agent aetherd aether-claim`;
 
 export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>>> = {
