@@ -65,7 +65,7 @@ export interface Invitation {
 /** The agent runs from /opt/aether, as after the component `aether`. A host that has joined needs no invitation. Prints the result as JSON. */
 export const joinScript = (invitation: Invitation | null, timeoutMs: number): string =>
   `${inUpload}has_bundle || { rm -rf /opt/aether.new; mv -T aether /opt/aether.new; sync -f /opt; mv -T /opt/aether.new /opt/aether; }
-[ -x /opt/aether/bin/aether ] || fail "/opt/aether has another installation of Aether; remove it, and run this again"
+[ -x /opt/aether/bin/aether ] || fail "another installation of Aether is in /opt/aether; remove it, and run this again"
 printf %s ${quoted(invitation?.token ?? "")} | /opt/aether/bin/aether agent join --timeout ${timeoutMs}ms -o json \\
   ${invitation === null ? "" : `--token - ${quoted(invitation.addresses.join(","))}`}
 `;

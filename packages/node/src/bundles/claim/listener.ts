@@ -41,7 +41,7 @@ const refusal = (status: number, why: string): Answer => ({ status, body: { why 
 
 /** Rejects when the port cannot be had. */
 export async function listenForClaim(o: ClaimOptions): Promise<ClaimListener> {
-  const own = await makeOwnKey("aether waits for its claim");
+  const own = await makeOwnKey("unclaimed management host");
   const tlsKey = keyFingerprint(new X509Certificate(own.certificate).publicKey);
   const claim = new Claim(o, tlsKey);
   const server = createAnonymousServer(own);
@@ -94,7 +94,7 @@ class Claim {
   }
 
   async answer(req: IncomingMessage): Promise<Answer> {
-    if (req.method !== "POST" || req.url !== claimPath) return refusal(404, "this host waits for: aether cluster claim");
+    if (req.method !== "POST" || req.url !== claimPath) return refusal(404, "this host waits for: aether cluster claim HOST");
     const body = parseJson((await readBody(req, claimLimits.bodyBytes))?.toString("utf8") ?? "");
     const { name, publicKey, proof } = isRecord(body) ? body : {};
     if (typeof name !== "string" || typeof publicKey !== "string") return refusal(400, "this is no claim");

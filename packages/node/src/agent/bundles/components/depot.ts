@@ -30,7 +30,7 @@ export const planDepot: Planner = async (component, host) => {
   return [
     {
       text: held === null ? `no cluster answers: push ${names} when it does` : `the catalogue lacks ${names}: push`,
-      noWayBack: "to take one out again: aether bundle remove",
+      noWayBack: "to take one out again: aether bundle remove ROLE:VERSION",
       apply: (change) => push(missing, component, host, change),
     },
   ];
