@@ -40,6 +40,8 @@ export const longSuites: readonly Suite[] = [
   {
     name: "bundles",
     about: "three bare Debian guests without internet get their roles, drift, and are repaired",
+    // It takes longer than CI may.
+    when: "by-hand",
     cost: "alone",
     image: "debian",
     process: ["packages/cli/src/bundles/guests.process.test.ts"],

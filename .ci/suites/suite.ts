@@ -2,8 +2,11 @@
 export interface Suite {
   readonly name: string;
   readonly about: string;
-  /** `first` is `npm test`, and `always` follows it in every CI run. Without this, CI runs the suite when its subject has changed. */
-  readonly when?: "first" | "always";
+  /**
+   * `first` is `npm test`, `always` follows it in every CI run, and `by-hand` is for `test:all` alone. Without this, CI runs the suite
+   * when its subject has changed.
+   */
+  readonly when?: "first" | "always" | "by-hand";
   /** Where its `*.test.ts` are. */
   readonly unit?: readonly string[];
   /** Where its `*.process.test.ts` are. */
