@@ -5,7 +5,7 @@ import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { requirePrograms, runProgram } from "../../metal/image/programs.ts";
 import { fieldOf, resolveDebs, type Archive } from "./apt.ts";
 import type { GatherContext } from "./gatherer.ts";
@@ -66,7 +66,7 @@ async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: Gather
     throw new Failure(exit.failed, `this computer lacks ${path}, with which the archive's signature is checked`, hint);
   }
   const ofUbuntu = architecture === "amd64" ? "http://archive.ubuntu.com/ubuntu" : "http://ports.ubuntu.com/ubuntu-ports";
-  const mirror = section?.mirror ?? (debian ? "http://deb.debian.org/debian" : ofUbuntu);
+  const mirror = section?.mirror ?? (debian ? await findOwnMirror() : ofUbuntu);
   const security = section?.security_mirror ?? (debian ? `${mirror}-security` : mirror);
   const components = section?.components ?? (debian ? ["main"] : ["main", "universe"]);
   return (section?.suites ?? []).map((suite) => ({
@@ -75,6 +75,14 @@ async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: Gather
     components,
     keyring,
   }));
+}
+
+/** Debian's archive, as this computer's apt reaches it. */
+async function findOwnMirror(): Promise<string> {
+  const uris = await runProgram(["apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)"]);
+  const mirror = /^(https?:\/\/[^\s@]+\/debian)\/?$/m.exec(uris)?.[1];
+  if (mirror !== undefined) return mirror;
+  throw usage("this computer's apt names no mirror of Debian", "write one under debian: mirror: http://MIRROR/debian");
 }
 
 async function listSourceArchives(source: AptSource, context: GatherContext): Promise<readonly Archive[]> {
