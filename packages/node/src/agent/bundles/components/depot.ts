@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { depotSettings, type DepotSettings } from "@aether/core/internal/bundles/components/depot";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { folderInDepot } from "../../../host/role-bundle/layout.ts";
 import { readSigners, signersPath } from "../launcher/admit.ts";
 import type { HostChange, LauncherHost, Planner } from "../launcher/component.ts";
@@ -16,6 +17,7 @@ type Carried = DepotSettings["bundles"];
 
 /** Links into the launcher's store, for the time of the push. */
 const folder = "/var/lib/aether-management/depot";
+const pushTries = 4;
 
 export const planDepot: Planner = async (component, host) => {
   const settings = readSettings(depotSettings, component);
@@ -62,7 +64,12 @@ async function push(bundles: Carried, { files }: Component, host: LauncherHost, 
     }
     for (const bundle of bundles) {
       change.note(`pushing ${bundle.role} ${bundle.version}`);
-      await aether("bundle", "push", folderInDepot(folder, bundle));
+      // On a slow host the member may miss a request's deadline. Each push goes on where the last one ended.
+      for (let tries = 1; ; tries++) {
+        const pushed = aether("bundle", "push", folderInDepot(folder, bundle));
+        if (tries === pushTries) await pushed;
+        if (await succeeds(pushed)) break;
+      }
     }
   } finally {
     await rm(place, { recursive: true, force: true });
