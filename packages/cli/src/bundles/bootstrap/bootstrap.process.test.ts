@@ -101,7 +101,14 @@ describe.skipIf(obstacle !== null)(
       expect(await site.aether(`node bootstrap root@${alpha.address} --role gnb`, exit.rejected)).toContain("has a node");
       expect(await site.aether(`node bootstrap root@${beta.address} --role gnb`, exit.rejected)).toContain("not the role gnb");
       await site.aether(`node bootstrap root@${gamma.address} --role none`, exit.notFound);
+      await site.aether(`bundle push ${site.stick}/management-1.role`);
+      expect(await site.aether(`node bootstrap root@${gamma.address} --role management`, exit.rejected)).toContain("of its own");
       expect(await on(gamma, "find /etc /opt /var/lib -name '*aether*'")).toBe("");
+    });
+
+    it("a bundle that an operator has removed is no drift of the management host", async () => {
+      await site.aether("bundle remove plain:1 --yes");
+      await on(alpha, "aetherd bundle check");
     });
 
     it("a host that is installed from the stick joins with a token", async () => {

@@ -4,6 +4,7 @@ import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index"
 import type { NodeRoleAnswer } from "@aether/core/internal/bundles/node-role/routes";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { loginPattern } from "@aether/core/internal/config/hosts-section";
+import { isRecord } from "@aether/core/internal/kernel/json";
 import { formatSigners } from "@aether/node/internal/agent/bundles/launcher/admit";
 import { exitCodeOf, type LauncherEvent } from "@aether/node/internal/agent/bundles/launcher/events";
 import { inputKinds } from "@aether/node/internal/agent/bundles/launcher/inputs";
@@ -47,6 +48,8 @@ export const run: Run = async (call, shell) => {
   const bootstrap = async (connection: Connection): Promise<void> => {
     const source = await openDepotBundle(connection, call.text("role") ?? "");
     const launch = { ...(await prepareLaunch(connection.api, source, inputs)), ...inputs };
+    if (launch.verb === "stage" && call.text("role") !== source.index.role)
+      throw usage(`${source.index.role} has RKE2, so the cluster chooses its version`, `write --role ${source.index.role}`);
     const host = new RemoteHost(logins, login);
     const facts = await host.readFacts();
     refuseUnfit(facts, source.index, connection, login);
@@ -63,6 +66,8 @@ export const run: Run = async (call, shell) => {
     };
     const hasJoined = facts("cluster").length > 0;
     const { bytes, result, name } = await (hasJoined ? install(null) : withToken(connection, call, source.index.role, install));
+    const labels = { [roleLabel]: source.index.role };
+    if (hasJoined) await clientOf(connection.api).agents.label(name, once({ body: { labels } }));
     await host.clean();
     const { role, installed } = await awaitReport(connection.api, name, waiting);
     progress.end();
@@ -98,15 +103,27 @@ async function prepareLaunch(api: Api, source: BundleSource, { settings, secrets
   if (policy === null) throw new Failure(exit.rejected, "the cluster has no signers", "aether cluster signer set FILE");
   const fault = verifyIndex(source, policy, Date.now());
   if (fault !== null) throw new Failure(exit.rejected, fault, "then push it again");
+  if (index.components.some(({ kind, settings: of }) => kind === "aether" && isRecord(of) && of["mode"] === "management"))
+    throw new Failure(exit.rejected, `${index.role} starts a cluster of its own`, "install it on its host: docs/guides/bundles/management.md");
+  const hasMode = settings.some((one) => one.startsWith("rke2-mode="));
+  if (hasMode) await refuseDeclared(api, index.role);
   // The cluster hands RKE2's mode and token only to a node, so there the agent installs what was sent.
   const isForAgent =
-    index.components.some(({ kind }) => kind === "rke2") && !settings.some((one) => one.startsWith("rke2-mode="));
+    index.components.some(({ kind }) => kind === "rke2") && !hasMode;
   if (isForAgent && settings.length + secrets.length > 0)
     throw usage(
       `${index.role} has RKE2, and gets its inputs from the cluster`,
       "leave out --set and --secret, or add --set rke2-mode=MODE",
     );
   return { verb: isForAgent ? "stage" : "install", index, signers: formatSigners(policy) };
+}
+
+/** A mode that is given by hand could make a second first server. */
+async function refuseDeclared(api: Api, role: string): Promise<void> {
+  const { clusters } = await clientOf(api).rke2.list();
+  const declared = clusters.find(({ serverRole, agentRoles }) => [serverRole, ...agentRoles].includes(role));
+  if (declared !== undefined)
+    throw new Failure(exit.rejected, `the RKE2 cluster ${declared.name} gives ${role} its mode`, "leave out --set and --secret");
 }
 
 /** The launcher checks the rest, but cannot run on another processor. */

@@ -4,7 +4,7 @@
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { nothing, reject, type Rejection } from "../../kernel/command.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { rollouts } from "../../maintenance/rollout/state.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
@@ -29,14 +29,13 @@ export const catalogueRules = [
         `the members lack ${plan.missing.length} of its blobs`,
         "run this again: aether bundle push FILE",
       );
-    const known = world.get(roleBundles, id)?.row;
-    if (known !== undefined && isSameJson(known.signatures, plan.bundle.signatures)) return nothing;
     const [uploaded, by] = [context.at, `${context.actor.role}:${context.actor.name}`];
     const kept = [id, ...plan.bundle.blobs].flatMap((digest) => {
       const { tags = [], bytes = 0 } = world.get(artifacts, digest)?.row ?? {};
       const isKept = tags.some((tag) => isBlobTag(tag) && !tag.temporary);
       return isKept ? [] : ArtifactTagged.of(digest, { ...blobTag(digest), temporary: false, uploaded, by: "depot", bytes });
     });
+    if (isSameJson(world.get(roleBundles, id)?.row.signatures, plan.bundle.signatures)) return { events: kept };
     return { events: [...kept, RoleBundlePushed.of(id, { bundle: { ...plan.bundle, pushed: uploaded, by } })] };
   }),
   RemoveRoleBundle.decidedBy((world, { id }, context) => {

@@ -12,6 +12,7 @@ import { RulesBench } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { blobTag } from "../../workloads/artifact/names.ts";
 import { artifacts, expiryOf } from "../../workloads/artifact/state.ts";
+import { artifactBackup } from "../../workloads/artifact/restore.ts";
 import { PushRoleBundle, RemoveRoleBundle } from "../catalogue/commands.ts";
 import { depotLimits } from "../catalogue/names.ts";
 import { catalogueBackup } from "../catalogue/restore.ts";
@@ -118,6 +119,14 @@ describe("the catalogue", () => {
       Array.from({ length: depotLimits.blobs - 2 }, (_, at) => `file-${at}`),
     );
     expect(bench.fate("file-7")).toBe("kept");
+  });
+
+  it("keeps a restored blob for good, although a push that was given up has brought it", () => {
+    const bench = new DepotBench();
+    bench.push(1, ["one"]);
+    const row = bench.world.get(artifacts, digestOf("one"))!.row;
+    const now = { ...row, tags: row.tags.map((tag) => ({ ...tag, temporary: true })) };
+    expect(artifactBackup.restore(digestOf("one"), now, row)).toMatchObject([{ temporary: false }]);
   });
 
   it("is not restored without its blobs", () => {

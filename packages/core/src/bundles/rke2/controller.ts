@@ -1,4 +1,5 @@
 import { agents } from "../../cluster/agent/state.ts";
+import { signerPolicies } from "../../identity/signature/state.ts";
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import { nodeRoles } from "../node-role/state.ts";
 import { ReconcileRke2Node } from "./commands.ts";
@@ -7,13 +8,13 @@ import { rke2Clusters, rke2Nodes } from "./state.ts";
 
 export const rke2Controller: Controller = {
   name: "rke2",
-  watches: [rke2Clusters.name, rke2Nodes.name, nodeRoles.name, agents.name],
+  watches: [rke2Clusters.name, rke2Nodes.name, nodeRoles.name, agents.name, signerPolicies.name],
   reconcile(world, wakeup) {
     if (world.count(rke2Clusters) + world.count(rke2Nodes) === 0) return [];
     // A declaration or a server bears on other nodes. Anything else bears on its own node only.
     const bearsOnAll =
       wakeup.sweep ||
-      changedIds(wakeup, rke2Clusters.name).length > 0 ||
+      [rke2Clusters, signerPolicies].some(({ name }) => changedIds(wakeup, name).length > 0) ||
       changedIds(wakeup, rke2Nodes.name).some((node) => world.get(rke2Nodes, node)?.row.mode !== "agent");
     const nodes = bearsOnAll
       ? [...world.all(nodeRoles), ...world.all(rke2Nodes)].map(({ id }) => id)

@@ -1,5 +1,8 @@
 /** Which node gets which part in which RKE2 cluster. Roles and labels come from operators, so no node can choose its own part. */
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
+import { isOpenLabel } from "../../identity/admin/host-access.ts";
+import { isMemberNode } from "../../identity/admin/openings.ts";
+import { signerPolicyOf } from "../../identity/signature/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -15,7 +18,8 @@ const supervisorPort = 9345;
 export function reconcileMembership(world: World, node: string): readonly DomainEvent[] {
   const [row, wanted] = [world.get(rke2Nodes, node)?.row, wantedMembership(world, node)];
   if (wanted === undefined) return row === undefined ? [] : [Rke2NodeDismissed.of(node, {})];
-  const isChosenNow = wanted.mode !== "agent" && world.get(rke2Clusters, wanted.cluster)?.row.first === null;
+  const isChosenNow = 
+    (wanted.mode === "first-server" || wanted.serves !== null) && world.get(rke2Clusters, wanted.cluster)?.row.first === null;
   return [
     ...(isChosenNow ? [Rke2FirstServerChosen.of(wanted.cluster, { first: { node, key: wanted.key } })] : []),
     ...(isSameJson(row, wanted) ? [] : [Rke2NodeAdmitted.of(node, { node: wanted })]),
@@ -28,14 +32,27 @@ export const hasLabels = ({ labels }: Rke2Selection, { profile }: AgentRow): boo
 function wantedMembership(world: World, node: string): Rke2Node | undefined {
   const [agent, role] = [world.get(agents, node)?.row, roleOf(world, node)];
   if (agent === undefined || agent.key === null || role === undefined) return undefined;
+  // Whoever controls a Kubernetes has root on its nodes, and a member's disk has the cluster secret. Only an admin can set this label.
+  if (signerPolicyOf(world) !== null && isMemberNode(world, node) && !isOpenLabel(agent.profile.labels)) return undefined;
   const found = world.by(rke2Clusters, "role", role).find(({ row }) => hasLabels(row.selection, agent));
   if (found === undefined) return undefined;
   const [{ id: cluster, row: declared }, key] = [found, agent.key];
   const server = registrationUrl(world, cluster, declared.selection, node);
   if (role !== declared.selection.serverRole) return { cluster, mode: "agent", server, key, serves: null };
   // Once another server runs, the first one joins like any other: with a wiped disk it must not start a second cluster.
-  const isFirst = (declared.first === null || declared.first.key === key) && server === null;
+  const isFirst = server === null && (declared.first === null ? mayBeFirst(world, declared.selection, node) : declared.first.key === key);
   return { cluster, mode: isFirst ? "first-server" : "server", server, key, serves: servingUrl(world, node, agent) };
+}
+
+/** The choice is for good. So it falls on a node that serves already, or else on one that has begun to install its role. */
+function mayBeFirst(world: World, selection: Rke2Selection, node: string): boolean {
+  const serving = world.by(nodeRoles, "role", selection.serverRole).filter(({ id }) => {
+    const agent = world.get(agents, id)?.row;
+    return agent !== undefined && hasLabels(selection, agent) && servingUrl(world, id, agent) !== null;
+  });
+  if (serving.length > 0) return serving.some(({ id }) => id === node);
+  const { bundle = null, report = null } = world.get(nodeRoles, node)?.row ?? {};
+  return bundle !== null && report !== null && report.state !== "failed";
 }
 
 /** Null until another node is an installed server. A node keeps its server while that one stays, so that its files do not change. */

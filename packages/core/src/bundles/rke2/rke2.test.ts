@@ -2,6 +2,8 @@ import { hash } from "node:crypto";
 import { expect, it } from "vitest";
 import { AgentJoined, AgentLabelled, AgentRevoked } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { SignersSet } from "../../identity/signature/events.ts";
+import { samples as signerSamples } from "../../identity/signature/testing/samples.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { secretGrants } from "../../registry.ts";
 import { memberOf, readyCluster } from "../../testing/rules-bench.ts";
@@ -9,7 +11,7 @@ import { SecretSet } from "../../workloads/secret/events.ts";
 import { samples as secretSamples } from "../../workloads/secret/testing/samples.ts";
 import { RoleBundlePushed } from "../catalogue/events.ts";
 import { roleLabel } from "../catalogue/state.ts";
-import { NodeRoleAssigned, NodeRoleReported } from "../node-role/events.ts";
+import { NodeRoleAssigned, NodeRoleReported, type RoleReport } from "../node-role/events.ts";
 import { RemoveRke2Cluster, SetRke2Cluster } from "./commands.ts";
 import { rke2Controller } from "./controller.ts";
 import type { Rke2Selection } from "./events.ts";
@@ -43,29 +45,26 @@ function makeFleet() {
     ]);
     world.apply([NodeRoleAssigned.of(node, { role, bundle: bundleId, incarnation: world.get(agents, node)!.row.incarnation })]);
   };
+  const tell = (node: string, state: RoleReport["state"]): void => {
+    const installed = state === "installed" ? { id: bundleId, role: "sdcore", version: "1" } : null;
+    const report = { state, why: "", installed, drift: [], driftCount: 0 };
+    world.apply([
+      NodeRoleReported.of(node, { report, stamp: { epoch: { generation: 1, index: 1 }, boot: "0".repeat(32), sequence: 1 } }),
+    ]);
+    settle(`node-role/${node}`);
+  };
   return {
     bench,
+    tell,
     settle,
     enrol,
-    join: (...given: Parameters<typeof enrol>) => void [enrol(...given), settle(`agent/${given[0]}`)],
+    join: (...given: Parameters<typeof enrol>) => void [enrol(...given), tell(given[0], "installing")],
     declare(id = "core", changes: Partial<Rke2Selection> = {}, first?: string) {
       const outcome = bench.outcome(SetRke2Cluster.of(id, { selection: { ...selection, ...changes }, ...(first && { first }) }));
       settle(`rke2-cluster/${id}`);
       return outcome;
     },
-    install(node: string) {
-      const report = {
-        state: "installed",
-        why: "",
-        installed: { id: bundleId, role: "sdcore", version: "1" },
-        drift: [],
-        driftCount: 0,
-      } as const;
-      world.apply([
-        NodeRoleReported.of(node, { report, stamp: { epoch: { generation: 1, index: 1 }, boot: "0".repeat(32), sequence: 1 } }),
-      ]);
-      settle(`node-role/${node}`);
-    },
+    install: (node: string) => tell(node, "installed"),
     revoke: (node: string) => void [world.apply([AgentRevoked.of(node, { reason: "" })]), settle(`agent/${node}`)],
     relabel: (node: string, role: string) =>
       void [world.apply([AgentLabelled.of(node, { profile: profile(role) })]), settle(`agent/${node}`)],
@@ -83,6 +82,33 @@ it("of servers that come at once, one is the first, and the others wait until it
   expect(["core-2", "gnb-1"].flatMap(fleet.tokens)).toEqual([]);
   fleet.install("core-1");
   expect(fleet.parts()).toMatchObject({ "core-2": "server https://192.0.2.1:9345", "gnb-1": "agent https://192.0.2.1:9345" });
+});
+
+it("a node that is silent or has failed does not become the first server", () => {
+  const fleet = makeFleet();
+  for (const host of [1, 2]) fleet.enrol(`core-${host}`, "sdcore", host);
+  fleet.tell("core-2", "failed");
+  fleet.declare();
+  fleet.join("core-3", "sdcore", 3);
+  expect(fleet.parts()).toEqual({ "core-1": "server -", "core-2": "server -", "core-3": "first-server -" });
+});
+
+it("a node that runs RKE2 already is the first server", () => {
+  const fleet = makeFleet();
+  for (const host of [1, 2]) fleet.join(`core-${host}`, "sdcore", host);
+  fleet.install("core-2");
+  fleet.declare();
+  expect(fleet.bench.world.get(rke2Clusters, "core")?.row.first?.node).toBe("core-2");
+  expect(fleet.parts()["core-1"]).toBe("server https://192.0.2.2:9345");
+});
+
+it("with signers, a member joins no Kubernetes unless an admin has opened it", () => {
+  const fleet = makeFleet();
+  fleet.bench.world.apply(signerSamples.filter(({ type }) => type === SignersSet.type).slice(0, 1));
+  fleet.declare();
+  fleet.join("n1", "gnb", 1);
+  fleet.join("n2", "gnb", 2, { "allow-member-access": "yes" });
+  expect(fleet.parts()).toEqual({ n2: "agent -" });
 });
 
 it("servers get both tokens, agents only theirs, and other nodes none", () => {

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { ArtifactBytes, ArtifactTagged, Tag } from "./events.ts";
-import { digestPattern, tagText } from "./names.ts";
+import { digestPattern, isBlobTag, tagText } from "./names.ts";
 import { artifacts, type ArtifactRow } from "./state.ts";
 
 const Desired = Schema.Struct({ bytes: ArtifactBytes, tags: Schema.NonEmptyArray(Tag) });
@@ -19,7 +19,9 @@ export const artifactBackup: BackupCodec<ArtifactRow> = {
   restore: (id, now, wanted) => {
     if (wanted === undefined) return "a restore deletes no artifacts";
     if (!digestPattern.test(id) || !isDesiredArtifact(wanted)) return "the backup does not describe an artifact";
-    const there = new Set(now?.tags.map(tagText));
+    // A blob of an unfinished push would expire under the restored role bundle that needs it.
+    const isLasting = wanted.tags.some((tag) => isBlobTag(tag) && !tag.temporary);
+    const there = new Set(now?.tags.filter((tag) => !(isLasting && isBlobTag(tag) && tag.temporary)).map(tagText));
     return wanted.tags
       .filter((tag) => !there.has(tagText(tag)))
       .map(({ name, version, file, temporary, uploaded, by }) =>

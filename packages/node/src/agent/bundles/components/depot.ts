@@ -1,6 +1,7 @@
 /** Enters the bundles that a management bundle carries in the catalogue of the cluster that this host has started. */
 import { mkdir, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { managementPaths } from "@aether/core/internal/bundles/claim/management-host";
 import { depotSettings, type DepotSettings } from "@aether/core/internal/bundles/components/depot";
 import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
@@ -19,14 +20,14 @@ type Carried = DepotSettings["bundles"];
 const folder = "/var/lib/aether-management/depot";
 const pushTries = 4;
 
-export const planDepot: Planner = async (component, host) => {
-  const settings = readSettings(depotSettings, component);
-  if (!(await startsCluster(host))) return [];
+export const planDepot: Planner = async (component, host, previous) => {
+  // After the claim the catalogue is the operators': what they have removed stays out, and a repair needs no cluster.
+  const isClaimed = (await host.inspect(managementPaths.claimed)) !== null;
+  const pushed = isClaimed && previous !== undefined ? readSettings(depotSettings, previous).bundles : [];
+  const fresh = newerThan(pushed, readSettings(depotSettings, component).bundles);
+  if (fresh.length === 0 || !(await startsCluster(host))) return [];
   const held = await readCatalogue(host);
-  // An operator may have pushed a newer one, and removed this.
-  const missing = settings.bundles.filter(
-    ({ role, sequence }) => !(held ?? []).some((one) => one.role === role && one.sequence >= sequence),
-  );
+  const missing = newerThan(held ?? [], fresh);
   if (missing.length === 0) return [];
   const names = missing.map(({ role, version }) => `${role} ${version}`).join(", ");
   return [
@@ -37,6 +38,9 @@ export const planDepot: Planner = async (component, host) => {
     },
   ];
 };
+
+const newerThan = (held: Carried, bundles: Carried): Carried =>
+  bundles.filter(({ role, sequence }) => !held.some((one) => one.role === role && one.sequence >= sequence));
 
 async function readCatalogue(host: LauncherHost): Promise<Carried | null> {
   const cluster = (await readManagementHost(host))?.cluster;
