@@ -104,12 +104,15 @@ async function prepareLaunch(api: Api, source: BundleSource, { settings, secrets
   const fault = verifyIndex(source, policy, Date.now());
   if (fault !== null) throw new Failure(exit.rejected, fault, "then push it again");
   if (index.components.some(({ kind, settings: of }) => kind === "aether" && isRecord(of) && of["mode"] === "management"))
-    throw new Failure(exit.rejected, `${index.role} starts a cluster of its own`, "install it on its host: docs/guides/bundles/management.md");
+    throw new Failure(
+      exit.rejected,
+      `${index.role} starts a cluster of its own`,
+      "install it on its host: docs/guides/bundles/management.md",
+    );
   const hasMode = settings.some((one) => one.startsWith("rke2-mode="));
   if (hasMode) await refuseDeclared(api, index.role);
   // The cluster hands RKE2's mode and token only to a node, so there the agent installs what was sent.
-  const isForAgent =
-    index.components.some(({ kind }) => kind === "rke2") && !hasMode;
+  const isForAgent = index.components.some(({ kind }) => kind === "rke2") && !hasMode;
   if (isForAgent && settings.length + secrets.length > 0)
     throw usage(
       `${index.role} has RKE2, and gets its inputs from the cluster`,

@@ -18,7 +18,7 @@ const supervisorPort = 9345;
 export function reconcileMembership(world: World, node: string): readonly DomainEvent[] {
   const [row, wanted] = [world.get(rke2Nodes, node)?.row, wantedMembership(world, node)];
   if (wanted === undefined) return row === undefined ? [] : [Rke2NodeDismissed.of(node, {})];
-  const isChosenNow = 
+  const isChosenNow =
     (wanted.mode === "first-server" || wanted.serves !== null) && world.get(rke2Clusters, wanted.cluster)?.row.first === null;
   return [
     ...(isChosenNow ? [Rke2FirstServerChosen.of(wanted.cluster, { first: { node, key: wanted.key } })] : []),
@@ -40,7 +40,8 @@ function wantedMembership(world: World, node: string): Rke2Node | undefined {
   const server = registrationUrl(world, cluster, declared.selection, node);
   if (role !== declared.selection.serverRole) return { cluster, mode: "agent", server, key, serves: null };
   // Once another server runs, the first one joins like any other: with a wiped disk it must not start a second cluster.
-  const isFirst = server === null && (declared.first === null ? mayBeFirst(world, declared.selection, node) : declared.first.key === key);
+  const isFirst =
+    server === null && (declared.first === null ? mayBeFirst(world, declared.selection, node) : declared.first.key === key);
   return { cluster, mode: isFirst ? "first-server" : "server", server, key, serves: servingUrl(world, node, agent) };
 }
 
