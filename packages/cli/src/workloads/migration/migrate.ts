@@ -1,5 +1,4 @@
 /** `aether workload migrate`. */
-import { hash } from "node:crypto";
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
@@ -27,9 +26,7 @@ export const run: Run = async (call, shell) => {
         humanDuration(Date.now() - startedAt),
         moved.pauseMs === null ? "" : `; it paused for ${moved.pauseMs} ms`,
       ];
-      // With only shared disks nothing was copied.
-      const isCompared = moved.digest !== null && moved.digest !== hash("sha256", "");
-      const checksum = !isCompared ? "" : `\nboth sides have the checksum ${moved.digest.slice(0, 16)}`;
+      const checksum = moved.digest === null ? "" : `\nboth sides have the checksum ${moved.digest.slice(0, 16)}`;
       printResult(
         call,
         shell,

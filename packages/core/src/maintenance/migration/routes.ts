@@ -4,7 +4,7 @@ import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { MigrateInstance, migrateFields } from "../../workloads/migration/commands.ts";
 import { Limits, Progress, Route } from "../../workloads/migration/events.ts";
-import { migrationPhases } from "../../workloads/migration/protocol.ts";
+import { migrationPhases, noDisksDigest } from "../../workloads/migration/protocol.ts";
 import { agreedDigest, instanceOf, migrations } from "../../workloads/migration/state.ts";
 
 const Text = Schema.String;
@@ -25,7 +25,7 @@ const MigrationShown = named(
     limits: Limits,
     progress: Schema.NullOr(Progress),
     route: Schema.NullOr(Route),
-    /** With `limits.verify`: the SHA-256 of the disks that both nodes have computed. */
+    /** With `limits.verify`: the SHA-256 of the disks that both nodes have computed. Null if no disk was copied. */
     digest: Schema.NullOr(Text),
     /** How long the guest stood still. */
     pauseMs: Schema.NullOr(Count),
@@ -58,7 +58,7 @@ export const migrationRoutes = routeGroup("migrations", "Virtual machines that m
     read(world, { params: { id } }) {
       const row = world.get(migrations, id)?.row;
       if (row === undefined) return reject("not_found", `no migration ${id} has a target`, `see: aether operation show ${id}`);
-      const { source, target, phase, why, limits } = row;
+      const [{ source, target, phase, why, limits }, digest] = [row, agreedDigest(row)];
       return {
         id,
         instance: instanceOf(source.placement),
@@ -71,7 +71,7 @@ export const migrationRoutes = routeGroup("migrations", "Virtual machines that m
         limits,
         progress: source.report?.progress ?? null,
         route: source.report?.route ?? target.report?.route ?? null,
-        digest: agreedDigest(row),
+        digest: digest === noDisksDigest ? null : digest,
         pauseMs: target.report?.pauseMs ?? source.report?.pauseMs ?? null,
       };
     },

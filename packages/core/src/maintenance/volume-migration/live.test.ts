@@ -3,10 +3,12 @@ import { expect, it } from "vitest";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
+import { noDisksDigest } from "../../workloads/migration/protocol.ts";
 import { migrations } from "../../workloads/migration/state.ts";
 import { localVolume } from "../../workloads/migration/testing/machine.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { GiB } from "../../workloads/spec/testing/specs.ts";
+import { migrationRoutes } from "../migration/routes.ts";
 import { MigrationBench } from "../migration/testing/migration-bench.ts";
 import { operations } from "../operation/state.ts";
 
@@ -47,6 +49,18 @@ it.for(orders)("different checksums leave guest and volume at the source, when %
     ["a1 running"],
     undefined,
   ]);
+});
+
+it.for([
+  ["1".repeat(64), "1".repeat(64)],
+  [noDisksDigest, null],
+] as const)("the agreed checksum %s is shown as %s", ([digest, shown]) => {
+  const { bench } = handedOver();
+  bench.nodes.a1.attempts.get(id)!.receipt = { state: "sent", digest };
+  bench.nodes.a2.attempts.get(id)!.receipt = { state: "received", digest };
+  for (const name of ["a1", "a2"] as const) bench.report(name);
+  const answer = migrationRoutes.routes.get.read?.(bench.world, { params: { id } } as never);
+  expect(answer).toMatchObject({ phase: "committed", digest: shown });
 });
 
 it("two receipts without a checksum commit nothing", () => {

@@ -103,3 +103,6 @@ export interface MigrationReceipt {
 }
 
 export const factsBytesMax = 4_096;
+
+/** The `digest` of a machine that has only shared disks, so that nothing was copied. */
+export const noDisksDigest = "0".repeat(64);

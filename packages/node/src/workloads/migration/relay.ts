@@ -5,7 +5,13 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { migrationPeer } from "@aether/core/internal/workloads/migration/state";
 import { recordLimits } from "@aether/core/internal/workloads/placement/machine-record";
 import type { WebSocket } from "ws";
-import { endWithFault, firstFrame, keepAlive, type MigrationOrder } from "../../agent/workloads/streams/hop.ts";
+import {
+  endWithFault,
+  firstFrame,
+  keepAlive,
+  migrationPurposes,
+  type MigrationOrder,
+} from "../../agent/workloads/streams/hop.ts";
 import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { splice } from "../exec/splice.ts";
@@ -22,7 +28,6 @@ export interface RelayParts {
 const orderMs = 5_000;
 /** For one agent: two migrations with the most disks, and their other connections. */
 const connectionsMax = 2 * (recordLimits.disks + 3);
-const purposes: readonly unknown[] = ["control", "memory", "disk", "checksums"] satisfies MigrationOrder["purpose"][];
 
 export function relayMigrations({ store, clusterId, reach }: RelayParts): (agent: AgentCertificate, ws: WebSocket) => void {
   const open = new Map<WebSocket, string>();
@@ -30,7 +35,8 @@ export function relayMigrations({ store, clusterId, reach }: RelayParts): (agent
     if ([...open.values()].filter((name) => name === agent.name).length > connectionsMax)
       return reject("too_many", `${agent.name} has ${connectionsMax} connections of migrations at this member`);
     const { migration, purpose } = ((await firstFrame(source, orderMs)) ?? {}) as Partial<MigrationOrder>;
-    if (typeof migration !== "string" || !purposes.includes(purpose)) return reject("invalid", "this is no migration's order");
+    if (typeof migration !== "string" || !migrationPurposes.some((each) => each === purpose))
+      return reject("invalid", "this is no migration's order");
     const isKnown = agent.clusterId === clusterId && rowRefusal(store.world.get(agents, agent.name)?.row, agent) === null;
     const node = isKnown
       ? (migrationPeer(store.world, agent.name, migration) ?? volumeMigrationPeer(store.world, agent.name, migration))

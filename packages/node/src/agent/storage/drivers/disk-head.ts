@@ -12,10 +12,28 @@ export async function readHead(file: string): Promise<Buffer> {
   return Buffer.concat([Buffer.from((hex ?? "").replaceAll(/\s/g, ""), "hex")], headBytes);
 }
 
-/** The kind of file, other than `backing`, that a qcow2 header names. Offsets: QEMU's docs/interop/qcow2. */
+/** The fields of a qcow2 header, whether or not `head` is one. Offsets: QEMU's docs/interop/qcow2. */
+export function parseQcow2Header(head: Buffer) {
+  const [version, numberAt] = [head.readUInt32BE(4), (at: number) => Number(head.readBigUInt64BE(at))];
+  return {
+    isQcow2: head.toString("latin1", 0, 4) === "QFI\xfb",
+    version,
+    backingName: { at: numberAt(8), bytes: head.readUInt32BE(16) },
+    clusterBytes: 2 ** head.readUInt32BE(20),
+    sizeBytes: numberAt(24),
+    isEncrypted: head.readUInt32BE(32) !== 0,
+    firstTableAt: numberAt(40),
+    incompatibleFeatures: version >= 3 ? head.readBigUInt64BE(72) : 0n,
+  };
+}
+
+const dataFileFeature = 4n;
+
+/** The kind of file, other than `backing`, that a qcow2 header names. */
 export function findNamedFile(head: Buffer, backing?: string): "data" | "backing" | undefined {
-  if (head.readUInt32BE(4) >= 3 && (head.readBigUInt64BE(72) & 4n) !== 0n) return "data";
-  const [at, bytes] = [Number(head.readBigUInt64BE(8)), head.readUInt32BE(16)];
+  const { incompatibleFeatures, backingName } = parseQcow2Header(head);
+  if ((incompatibleFeatures & dataFileFeature) !== 0n) return "data";
+  const { at, bytes } = backingName;
   return at === 0 || (at + bytes <= headBytes && head.toString("utf8", at, at + bytes) === backing) ? undefined : "backing";
 }
 

@@ -3,10 +3,11 @@ import { hash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import type { MoveEndpoint, MoveRole } from "@aether/core/internal/storage/migration/protocol";
 import { isShared, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
+import type { Comparison } from "../../workloads/migration/comparison.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { endDiskCopy } from "../../workloads/runtime/vm/disk-copy.ts";
-import { dataDisks } from "../../workloads/runtime/vm/disks.ts";
+import { driveOf } from "../../workloads/runtime/vm/disks.ts";
 import { migrationMonitor } from "../../workloads/runtime/vm/incoming.ts";
 import { withMonitor } from "../../workloads/runtime/vm/monitor.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -19,7 +20,6 @@ import type { Copier, Move, Pass } from "./ports.ts";
 import { Receiver, type Answer, type Request } from "./receiver.ts";
 import { Site, syncContent, type Content } from "./site.ts";
 import { measureTree, sendContent } from "./transfer.ts";
-import type { Comparison } from "./workers.ts";
 
 export interface CopierPorts extends VolumeSources, LinkPorts {
   readonly launcher: Pick<Launcher, "runFolder" | "runs">;
@@ -152,8 +152,8 @@ export class NodeCopier implements Copier {
     if (target === undefined || from?.shape !== "disk")
       throw new Error("the volume holds more than the machine's disk; add --cold");
     const [to, runFolder] = [await target.prepare(from), this.#p.launcher.runFolder(task)];
-    const disk = dataDisks(task).find((entry) => volumeIdOf(task.workload, task.slot, entry) === target.volume.id);
-    const at = { runFolder, drive: disk?.drive ?? "root", bytesPerSecond: move.bytesPerSecond };
+    const volume = task.template.volumes.find((entry) => volumeIdOf(task.workload, task.slot, entry) === target.volume.id);
+    const at = { runFolder, drive: driveOf(task, volume?.name), bytesPerSecond: move.bytesPerSecond };
     await endDiskCopy(runFolder);
     const compared = await withMonitor(runFolder, migrationMonitor, signal, (monitor) =>
       mirrorDisk({ migration: move.id, monitor, from, to, signal }, at, onProgress),

@@ -1,16 +1,13 @@
-/**
- * A running machine's disk goes to another driver of its node. The commands are in QEMU's "Live Block Device Operations". The mirror is
- * synchronous, so a block that was once equal on both disks stays so, and only the others are compared in the pause.
- */
-import { hash } from "node:crypto";
+/** A running machine's disk goes to another driver of its node. The commands are in QEMU's "Live Block Device Operations". */
 import type { MoveRole } from "@aether/core/internal/storage/migration/protocol";
+import { compareAll, compareRest, unequalMax, type Comparison, type DigestBlocks } from "../../workloads/migration/comparison.ts";
 import { lendToEngine } from "../../workloads/runtime/vm/engine-user.ts";
 import { listDrives, type Monitor } from "../../workloads/runtime/vm/monitor.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Pass } from "./ports.ts";
 import { askWorker } from "./programs.ts";
 import { syncContent, type Content } from "./site.ts";
-import { diskComparer, type Comparison } from "./workers.ts";
+import { mirrorDigester } from "./workers.ts";
 
 export interface Mirroring {
   readonly migration: string;
@@ -53,10 +50,11 @@ async function watchJob(
 
 /** Begins the mirror, or goes on with that of an earlier agent. */
 export async function mirrorDisk(
-  { migration, monitor, from, to, signal }: Mirroring,
+  mirroring: Mirroring,
   at: { readonly runFolder: string; readonly drive: string; readonly bytesPerSecond: number | null },
   onProgress: Pass["onProgress"],
 ): Promise<Comparison> {
+  const { migration, monitor, from, to, signal } = mirroring;
   const name = prefix + migration;
   if ((await findJob(monitor, migration))?.status === "concluded") await monitor.ask("job-dismiss", { id: name });
   if ((await findJob(monitor, migration)) === undefined) {
@@ -81,25 +79,30 @@ export async function mirrorDisk(
     if (status === "running") tell("copy", offset, len);
     return status === "ready";
   });
-  const task = { path: from.path, copy: to.path, bytes: from.bytes };
-  const comparison = await askWorker(diskComparer, task, signal, (offset) => tell("checksums", offset, from.bytes));
+  const comparison = await compareAll([{ id: at.drive, bytes: from.bytes }], digestBoth(mirroring), (doneBytes, unequal) => {
+    if (unequal.length > unequalMax) throw new Error(`the copy differs from the disk in more than ${unequalMax} blocks`);
+    tell("checksums", doneBytes, from.bytes);
+  });
   // What is synced now need not be in the pause.
   await syncContent(to, signal);
-  return JSON.parse(comparison) as Comparison;
+  return comparison;
+}
+
+function digestBoth({ from, to, signal }: Mirroring): DigestBlocks {
+  return async (blocks) =>
+    JSON.parse(await askWorker(mirrorDigester, { path: from.path, copy: to.path, blocks }, signal)) as Awaited<
+      ReturnType<DigestBlocks>
+    >;
 }
 
 /** QEMU does not pass the guest's flushes on to a mirror, so the guest stands still from this sync until the decision. */
-export async function sealDisks(
-  { migration, monitor, from, to, signal }: Mirroring,
-  before: Comparison,
-): Promise<Record<MoveRole, string>> {
+export async function sealDisks(mirroring: Mirroring, before: Comparison): Promise<Record<MoveRole, string>> {
+  const { migration, monitor, to, signal } = mirroring;
   await watchJob(monitor, migration, ({ status }) => status === "ready", 10);
   await monitor.ask("stop");
   await watchJob(monitor, migration, ({ status, offset, len }) => status === "ready" && offset === len, 10);
-  const task = { path: from.path, copy: to.path, bytes: from.bytes, blocks: before.unequal };
-  const comparing = before.unequal.length === 0 ? JSON.stringify(before) : askWorker(diskComparer, task, signal);
-  const rest = JSON.parse((await Promise.all([comparing, syncContent(to, signal)]))[0]) as Comparison;
-  return { source: hash("sha256", before.source + rest.source), target: hash("sha256", before.target + rest.target) };
+  const [{ own, theirs }] = await Promise.all([compareRest(before, digestBoth(mirroring)), syncContent(to, signal)]);
+  return { source: own, target: theirs };
 }
 
 /** The job is dismissed last. So without one there is nothing to do, and a guest that is paused is another's. */

@@ -2,9 +2,9 @@
  * One volume's bytes over one connection: a tree by rsync, whose client is the target, or a disk by the workers. Both send only what the
  * copy lacks, so each pass also resumes one that was cut off.
  */
-import { Transform, type Duplex, type Readable } from "node:stream";
+import type { Duplex } from "node:stream";
 import { finished } from "node:stream/promises";
-import { setTimeout as sleep } from "node:timers/promises";
+import { batchBytesMax, carry } from "../../workloads/migration/carry.ts";
 import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
 import { readLine } from "./links.ts";
@@ -38,8 +38,8 @@ export async function sendContent({ shape, path, bytes }: Content, sending: Send
     shape === "disk"
       ? startWorker(diskCopier, { task: "send", path, bytes }, signal, (at) => sending.onProgress(sentBytes, (offset = at)))
       : startProgram("rsync", serverCommand(await readLine(connection, signal), path), signal);
-  const counted = throttle(program.stdout, sending, (all) => sending.onProgress((sentBytes = all), offset));
-  counted.pipe(connection);
+  const count = (more: number): void => sending.onProgress((sentBytes += more), offset);
+  carry(program.stdout, connection, pace(sending.bytesPerSecond, count));
   connection.pipe(program.stdin);
   program.stdin.once("close", () => connection.unpipe().resume());
   await Promise.all([program.ended.catch(ignoreVanished), finished(connection, { writable: false, signal })]);
@@ -52,17 +52,15 @@ function serverCommand(line: string, folder: string): readonly string[] {
   return ["rsync", "--server", "--sender", `-${rsyncLetters}${abilities}`, "--numeric-ids", ...inPlace, ".", `${folder}/`];
 }
 
-function throttle(input: Readable, { bytesPerSecond, signal }: Sending, onSent: (bytes: number) => void): Readable {
-  let [sentBytes, freeAt] = [0, 0];
-  const transform = (chunk: Buffer, _encoding: string, pass: (error: null, chunk: Buffer) => void): void => {
-    onSent((sentBytes += chunk.length));
-    // A pause in the stream gives credit for a tenth of a second at most.
-    freeAt = Math.max(freeAt, performance.now() - 100) + (1_000 * chunk.length) / (bytesPerSecond ?? Infinity);
-    const waitMs = freeAt - performance.now();
-    if (waitMs < 1) pass(null, chunk);
-    else sleep(waitMs, null, { signal }).then(() => pass(null, chunk), Boolean);
+/** A batch takes a tenth of a second at most, and a pause in the stream gives credit for no longer. */
+function pace(bytesPerSecond: number | null, onSent: (bytes: number) => void) {
+  let freeAt = 0;
+  const onBatch = (bytes: number): number => {
+    onSent(bytes);
+    freeAt = Math.max(freeAt, performance.now() - 100) + (1_000 * bytes) / (bytesPerSecond ?? Infinity);
+    return freeAt - performance.now();
   };
-  return input.pipe(new Transform({ transform, highWaterMark: 2 ** 20 }));
+  return { batchBytes: Math.min(batchBytesMax, Math.ceil((bytesPerSecond ?? Infinity) / 10)), onBatch };
 }
 
 /** `since` is the source's time from which its files may change without getting another time. */
@@ -77,7 +75,7 @@ export async function receiveContent(
     const start = (task: "list" | "write") => startWorker(diskCopier, { task, path, bytes }, signal);
     const [list, write] = [start("list"), start("write")];
     list.stdout.pipe(connection, { end: false });
-    connection.pipe(write.stdin);
+    carry(connection, write.stdin);
     list.ended.catch(() => write.stdin.destroy());
     return write.ended.then(() => list.ended);
   }
@@ -91,7 +89,7 @@ export async function receiveContent(
   const options = [`-${rsyncLetters}`, "--numeric-ids", "--delete", isInPlace ? "--inplace" : "--partial", "--rsh", remoteShell];
   const { extra, ended } = startProgram("rsync", ["rsync", "--blocking-io", ...options, "source:./", `${path}/`], signal);
   extra.pipe(connection, { end: false });
-  connection.pipe(extra);
+  carry(connection, extra);
   await ended.catch(ignoreVanished);
 }
 

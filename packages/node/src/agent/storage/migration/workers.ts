@@ -6,6 +6,7 @@
 /* oxlint-disable unicorn/consistent-function-scoping -- a worker cannot reach what is outside its function. */
 
 import type { BigIntStats } from "node:fs";
+import type { Block } from "../../workloads/migration/comparison.ts";
 
 export interface TreeTask {
   readonly root: string;
@@ -187,31 +188,20 @@ export function diskDigester({ path, bytes }: DiskTask, { fs, crypto, block, zer
   fs.writeSync(1, total.digest("hex"));
 }
 
-/** The checksums are of all but the `unequal` blocks, which never were the same on both disks. With `blocks` they are of those. */
-export interface Comparison {
-  readonly source: string;
-  readonly target: string;
-  readonly unequal: readonly number[];
-}
-
-/** Prints a {@link Comparison} of a disk and its mirror, of all blocks or of those at these offsets. */
-export function diskComparer(
-  task: DiskTask & { readonly copy: string; readonly blocks?: readonly number[] },
-  tools: BlockTools,
+/** Prints the digests of these blocks of a disk and of its mirror. Each pair is read at once, since the guest goes on writing. */
+export function mirrorDigester(
+  task: { readonly path: string; readonly copy: string; readonly blocks: readonly Block[] },
+  { fs, crypto, block, other, zeros, fill, put }: BlockTools,
 ): void {
-  const { fs, crypto, block, other, zeros, fill, eachBlock } = tools;
-  const [file, copy, unequal] = [fs.openSync(task.path, "r"), fs.openSync(task.copy, "r"), new Array<number>()];
-  const [source, target] = [crypto.createHash("sha256"), crypto.createHash("sha256")];
-  const compare = (offset: number): void => {
-    // A guest's write reaches the two disks one after the other.
-    let isEqual = false;
-    for (let tries = 0; tries < 10 && !isEqual; tries++) isEqual = fill(file, block, offset).equals(fill(copy, other, offset));
-    if (!isEqual && unequal.push(offset) > 256) throw new Error("the copy differs from the disk in more than 256 blocks");
-    if (!isEqual && task.blocks === undefined) return;
-    if (!block.equals(zeros)) source.update(`${offset} `).update(block);
-    if (!other.equals(zeros)) target.update(`${offset} `).update(other);
-  };
-  if (task.blocks === undefined) eachBlock(task.bytes, compare);
-  else task.blocks.forEach(compare);
-  fs.writeSync(1, JSON.stringify({ source: source.digest("hex"), target: target.digest("hex"), unequal }));
+  const [file, copy, parent] = [fs.openSync(task.path, "r"), fs.openSync(task.copy, "r"), process.ppid];
+  const digestOf = (content: Buffer): string => (content.equals(zeros) ? "" : crypto.hash("sha256", content, "base64"));
+  const [own, theirs] = [new Array<string>(), new Array<string>()];
+  for (const { offset } of task.blocks) {
+    if (process.ppid !== parent) process.exit(1);
+    const isEqual = fill(file, block, offset).equals(fill(copy, other, offset));
+    const digest = digestOf(block);
+    own.push(digest);
+    theirs.push(isEqual ? digest : digestOf(other));
+  }
+  put(1, Buffer.from(JSON.stringify({ own, theirs })), null);
 }

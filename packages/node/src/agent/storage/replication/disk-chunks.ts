@@ -1,5 +1,6 @@
 /** Reads a machine's disk in the chunks of a copy. The bytes of a chunk are valid until the next is asked for. */
 import type { FileHandle } from "node:fs/promises";
+import { parseQcow2Header } from "../drivers/disk-head.ts";
 import { chunkBytes } from "./listing.ts";
 
 export type Chunks = AsyncIterable<readonly [index: number, bytes: Buffer]>;
@@ -46,12 +47,12 @@ export async function* readQcow2(file: FileHandle, sizeBytes: number): Chunks {
 
 /** It knows the images that Aether makes: no backing file, no encryption and no feature that changes the tables. */
 export async function readQcow2Header(file: FileHandle) {
-  const head = await readExactly(file, Buffer.alloc(80), 0);
-  const clusterBytes = 2 ** head.readUInt32BE(20);
-  const isPlain = head.readBigUInt64BE(8) === 0n && head.readUInt32BE(32) === 0 && head.readBigUInt64BE(72) === 0n;
-  if (head.toString("latin1", 0, 8) !== "QFI\xfb\0\0\0\x03" || !isPlain || clusterBytes < 4_096 || clusterBytes > chunkBytes)
+  const header = parseQcow2Header(await readExactly(file, Buffer.alloc(80), 0));
+  const { isQcow2, version, backingName, isEncrypted, incompatibleFeatures, clusterBytes } = header;
+  const isPlain = backingName.at === 0 && !isEncrypted && incompatibleFeatures === 0n;
+  if (!isQcow2 || version !== 3 || !isPlain || clusterBytes < 4_096 || clusterBytes > chunkBytes)
     throw new Error("the image is no plain qcow2 image; see it with qemu-img check and qemu-img info");
-  return { clusterBytes, sizeBytes: Number(head.readBigUInt64BE(24)), firstTableAt: Number(head.readBigUInt64BE(40)) };
+  return header;
 }
 
 async function readExactly(file: FileHandle, buffer: Buffer, at: number): Promise<Buffer> {

@@ -10,7 +10,7 @@ import { constants, open, rm, type FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { runTool } from "../../workloads/runtime/tool.ts";
-import { endDiskCopy, TrackedDisk, type MachineDisk } from "../../workloads/runtime/vm/disk-copy.ts";
+import { endDiskCopy, TrackedDisk, type DiskState, type MachineDisk } from "../../workloads/runtime/vm/disk-copy.ts";
 import { measureFileSystem } from "../drivers/file-system.ts";
 import { readQcow2, readQcow2Header, readRaw, type Chunks } from "./disk-chunks.ts";
 import {
@@ -74,18 +74,20 @@ class DiskCopy {
   async readRunning(machine: MachineDisk): Promise<void> {
     await endDiskCopy(machine.runFolder);
     const [tracked, known] = [new TrackedDisk(machine, chunkBytes), this.#before.get(this.#disk.path)];
-    const { sizeBytes, changedBytes } = await tracked.inspect();
+    let state = await tracked.inspect();
+    const { sizeBytes, changedBytes } = state;
     const isAlike = known?.type === "file" && known.size === sizeBytes && "segments" in known === this.#sender.takes(sizeBytes);
     const base = isAlike && changedBytes.has(known.stamp) ? known : undefined;
     let since = base?.stamp;
-    await tracked.untrackAllBut(since);
+    await tracked.untrackAllBut(state, since);
     this.#beginWith(sizeBytes, base);
     // Reading a raw disk while it changes needs no room, and the bitmap tells what to read again. A qcow2 image's tables are in QEMU's cache.
     if (since === undefined && this.#disk.format === "raw") {
-      await tracked.track((since = randomUUID()));
+      await tracked.track(state, (since = randomUUID()));
       await withFile(this.#disk.file, (file) => this.#send(readRaw(file, sizeBytes)));
+      state = await tracked.inspect();
     }
-    await this.#readChanges(tracked, since);
+    await this.#readChanges(tracked, state, since);
   }
 
   async readStopped({ writer }: Source): Promise<void> {
@@ -121,8 +123,12 @@ class DiskCopy {
   }
 
   /** QEMU copies to this disk, so the network's speed does not matter to the guest. The image has no name, so a crash leaves nothing. */
-  async #readChanges(tracked: TrackedDisk, since: string | undefined): Promise<void> {
-    const [image, { changedBytes, allocatedBytes }] = [`${this.#disk.place}@changes`, await tracked.inspect()];
+  async #readChanges(
+    tracked: TrackedDisk,
+    { changedBytes, allocatedBytes }: DiskState,
+    since: string | undefined,
+  ): Promise<void> {
+    const image = `${this.#disk.place}@changes`;
     const bytes = changedBytes.get(since ?? "") ?? allocatedBytes;
     const noRoom = new Error(`${dirname(image)} has no room for the ${bytesText(bytes)} that the copy must set aside`);
     if (!(await hasRoom(dirname(image), bytes)) || (await entersReserve(dirname(image), bytes))) throw noRoom;

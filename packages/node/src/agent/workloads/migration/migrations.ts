@@ -91,7 +91,10 @@ export class Migrations {
       const [record, known] = [this.#p.recordOf(task.id), this.#runs.get(task.id)];
       if (record?.stage !== "launched" || (known !== undefined && isDeepStrictEqual(known.disks, record.report.disks))) continue;
       known?.cancelTimer?.();
-      const run: Run = { startAt: record.startAt, disks: record.report.disks, ...(known?.record && { record: known.record }) };
+      // QEMU answers slowly while a guest catches up, and a machine without a record cannot migrate again.
+      const side = this.#sides.get(task.arrival?.migration ?? "");
+      const before = known?.record ?? (side instanceof Target ? side.machine : undefined);
+      const run: Run = { startAt: record.startAt, disks: record.report.disks, ...(before && { record: before }) };
       this.#runs.set(task.id, run);
       // An earlier agent may have left a migration that the view no longer has.
       const left = this.#p.driver.readNote(task);

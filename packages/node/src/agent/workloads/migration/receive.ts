@@ -3,15 +3,19 @@ import { open, type FileHandle } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { makeEngineSocket } from "../runtime/vm/engine-user.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
-import { Comparison } from "./comparison.ts";
+import { joinSockets } from "./carry.ts";
+import { compareAll, compareRest } from "./comparison.ts";
 import { Control } from "./control.ts";
+import { exchangeDigests } from "./digests.ts";
 import { exportDrives, nbdSocket } from "./nbd.ts";
-import { joinSockets, type Purpose } from "./transport.ts";
+import type { Purpose } from "./transport.ts";
 
 const sockets = { memory: "migration-memory", disk: nbdSocket };
+const syncEveryMs = 250;
 
 export interface Receiving {
   readonly monitor: Monitor;
@@ -53,8 +57,8 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
       control.send({ t: "ready", drives: drives.map(({ id }) => id) });
       const comparing = r.isVerified ? dialled.checksums.promise.then((each) => compareDisks(r, each)) : undefined;
       // QEMU's own `completed` is not enough: a source whose last write fails continues the guest, although all has arrived.
-      const [{ pausedMs }, digest] = await Promise.all([control.receive("sent"), comparing]);
-      const stoppedAt = performance.now() - pausedMs;
+      const stopped = control.receive("sent").then(({ pausedMs }) => performance.now() - pausedMs);
+      const [stoppedAt, digest] = await Promise.all([stopped, comparing, syncUntil(stopped, files)]);
       const { status } = await monitor.watch<{ status: string }>("query-status", (seen) => seen.status !== "inmigrate");
       if (status !== "paused") throw new Error(`QEMU is in the state ${status} after it has loaded the guest`);
       // For a paused guest, `stop` only flushes QEMU's caches.
@@ -68,6 +72,17 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
   }
 }
 
+/**
+ * The disks are written while more arrives, and not only when a mirror has caught up, or inside the pause. A file is told of a failed
+ * write-back only once, so a failure here must end the migration.
+ */
+async function syncUntil(ended: Promise<unknown>, files: readonly FileHandle[]): Promise<void> {
+  const over = new AbortController();
+  ended.finally(() => over.abort()).catch(() => undefined);
+  while (await sleep(syncEveryMs, true, { signal: over.signal }).catch(() => false))
+    await Promise.all(files.map((file) => file.datasync()));
+}
+
 async function prepareQemu({ monitor, runFolder }: Receiving, drives: readonly Drive[]): Promise<void> {
   // Without the second, QEMU would lock a shared disk before the commit, and the source could not go on after an abort.
   const capabilities = ["events", "late-block-activate"].map((capability) => ({ capability, state: true }));
@@ -78,10 +93,10 @@ async function prepareQemu({ monitor, runFolder }: Receiving, drives: readonly D
 
 /** The source ends the migration if they differ, and so would the log. */
 async function compareDisks({ runFolder, signal }: Receiving, control: Control): Promise<string> {
-  const comparison = new Comparison(control, runFolder, signal);
-  await comparison.compareAll((await control.receive("compare")).disks);
+  const digest = exchangeDigests(control, runFolder, signal);
+  const comparison = await compareAll((await control.receive("compare")).disks, digest);
   await control.receive("paused");
-  return comparison.compareRest();
+  return (await compareRest(comparison, digest)).own;
 }
 
 /** In place, because QEMU has the file open. */

@@ -9,11 +9,13 @@ import { lendToEngine } from "../runtime/vm/engine-user.ts";
 import { endDiskCopy } from "../runtime/vm/disk-copy.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
-import { Comparison } from "./comparison.ts";
+import { joinSockets } from "./carry.ts";
+import { compareAll, compareRest, unequalMax, type Block } from "./comparison.ts";
 import { Control, seedPieceBytes } from "./control.ts";
+import { exchangeDigests } from "./digests.ts";
 import { blockingOptions, whileWritesFlow } from "./held-writes.ts";
 import { exportDrives } from "./nbd.ts";
-import { joinSockets, type Purpose } from "./transport.ts";
+import type { Purpose } from "./transport.ts";
 
 export interface Sending {
   readonly monitor: Monitor;
@@ -52,8 +54,6 @@ interface MigrationInfo {
 const prefix = "migrate-";
 /** QEMU's own default would be 128 MiB/s. */
 const uncappedBytesPerSecond = 2 ** 40;
-/** So many blocks of 1 MiB may be left to compare in the pause. */
-const unequalMax = 256;
 const isOurs = ({ device }: BlockJob): boolean => device.startsWith(prefix);
 const hasEnded = ({ status = "none" }: MigrationInfo): boolean => ["none", "completed", "failed", "cancelled"].includes(status);
 
@@ -75,11 +75,11 @@ export async function sendMachine(s: Sending): Promise<void> {
   monitor.onEvent = (name) => void (name === "STOP" && (stoppedAt = performance.now()));
   const send = async (): Promise<void> => {
     await mirrorDrives(s, drives);
-    const compareRest = s.limits.verify ? await compareDisks(s, drives) : undefined;
+    const compareInPause = s.limits.verify ? await compareDisks(s, drives) : undefined;
     await sendMemory(s, drives.length);
     s.onSwitchover();
     await endMirrors(monitor, drives);
-    await compareRest?.();
+    await compareInPause?.();
     await monitor.ask("migrate-continue", { state: "pre-switchover" });
     const info = await monitor.watch("query-migrate", hasEnded);
     if (info.status !== "completed") throw failureOf(info);
@@ -145,10 +145,10 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
 async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() => Promise<void>> {
   const { monitor, runFolder, peer } = s;
   const control = new Control(await s.dial("checksums"), peer);
-  const comparison = new Comparison(control, runFolder, s.signal);
-  const refuseUnequal = (countMax: number): void => {
-    const [first] = comparison.unequal;
-    if (first === undefined || comparison.unequal.length <= countMax) return;
+  const digest = exchangeDigests(control, runFolder, s.signal);
+  const refuseUnequal = (unequal: readonly Block[], countMax: number): void => {
+    const [first] = unequal;
+    if (first === undefined || unequal.length <= countMax) return;
     const where = `first in the MiB at byte ${first.offset} of the disk ${first.drive}`;
     const next = `${countMax > 0 ? "try again when the guest writes less, or " : ""}check both nodes' disks and memory`;
     throw new Error(`the checksums of the copy on ${peer} differ from those of the source, ${where}; ${next}`);
@@ -157,19 +157,19 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
   control.send({ t: "compare", disks: drives.map(({ id, bytes }) => ({ id, bytes })) });
   const [report, began, totalBytes] = [watchProgress(s), performance.now(), sum(drives.map(({ bytes }) => bytes))];
   let doneBytes = 0;
-  const comparing = comparison.compareAll(drives, (bytes) => [(doneBytes += bytes), refuseUnequal(unequalMax)]);
+  const comparing = compareAll(drives, digest, (bytes, unequal) => [(doneBytes = bytes), refuseUnequal(unequal, unequalMax)]);
   const watching = monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
     checkMirrors(all);
     const bytesPerSecond = Math.round(doneBytes / Math.max(1, (performance.now() - began) / 1_000));
     report({ stage: "checksums", totalBytes, remainingBytes: totalBytes - doneBytes, bytesPerSecond, throttlePercent: 0 });
     return doneBytes === totalBytes;
   });
-  await Promise.all([comparing, watching]);
+  const [comparison] = await Promise.all([comparing, watching]);
   return async () => {
     control.send({ t: "paused" });
-    const digest = await comparison.compareRest();
-    refuseUnequal(0);
-    s.onChecksum(digest);
+    const { own, unequal } = await compareRest(comparison, digest);
+    refuseUnequal(unequal, 0);
+    s.onChecksum(own);
     await monitor.ask("nbd-server-stop");
   };
 }

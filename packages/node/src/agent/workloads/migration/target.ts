@@ -1,5 +1,6 @@
 /** The node that a machine comes to. The task's runner starts QEMU paused, and continues it when the view has the new placement. */
 import type { MigrationReceipt } from "@aether/core/internal/workloads/migration/protocol";
+import type { MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
 import type { WebSocket } from "ws";
 import type { Task } from "../runtime/runtime.ts";
@@ -19,6 +20,11 @@ export class Target extends Side {
   override get receipt(): MigrationReceipt | undefined {
     const task = this.record?.task;
     return this.isOpen && task && task.incoming === undefined ? { state: "resumed" } : super.receipt;
+  }
+
+  /** The source's record, once this node has continued that very guest. */
+  get machine(): MachineRecord | undefined {
+    return this.#pauseMs === undefined ? undefined : this.view?.machine;
   }
 
   /** A connection of the source that a member has relayed. */

@@ -1,12 +1,13 @@
 import { createPublicKey, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
-import type { Duplex } from "node:stream";
+import { PassThrough, type Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { makeOwnKey, type OwnKey } from "../../../base/pki/self-signed.ts";
 import { keyDigest } from "../../link/keys.ts";
-import { dialDirectly, joinSockets, listenDirectly, parsePorts, type Pairing } from "./transport.ts";
+import { carry, joinSockets } from "./carry.ts";
+import { dialDirectly, listenDirectly, parsePorts, type Pairing } from "./transport.ts";
 
 let [source, target, third] = [] as unknown as [OwnKey, OwnKey, OwnKey];
 beforeAll(async () => void ([source, target, third] = await Promise.all([makeOwnKey("a"), makeOwnKey("b"), makeOwnKey("c")])));
@@ -74,6 +75,19 @@ describe("joined sockets", () => {
     const read = (socket: Socket) => buffer(socket.iterator({ destroyOnReturn: false }));
     const received = Promise.all([read(far.end(back)), read(near.end(there))]);
     expect((await received).map((bytes, at) => bytes.equals(at === 0 ? there : back))).toEqual([true, true]);
+  });
+
+  it("read into one buffer on this version of Node, after what was read already", async () => {
+    const [{ taken, dial }, bytes, out] = [await listen(), randomBytes(4_000_000), new PassThrough()];
+    const near = await dial(pairing(source, target));
+    near.write("first");
+    await expect.poll(() => taken).toHaveLength(1);
+    const [far, pieces] = [taken[0]![1], new Array<Buffer>()];
+    await once(far, "readable");
+    carry(far, out);
+    far.on("data", (piece: Buffer) => pieces.push(piece));
+    near.end(bytes);
+    expect([(await buffer(out)).equals(Buffer.concat([Buffer.from("first"), bytes])), pieces.length]).toEqual([true, 0]);
   });
 
   it("take no more than the far end reads, and end when that breaks", async () => {

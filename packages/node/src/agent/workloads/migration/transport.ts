@@ -4,17 +4,15 @@
  */
 import { hash, randomInt } from "node:crypto";
 import { once } from "node:events";
-import { Socket, type AddressInfo } from "node:net";
-import { Duplex, PassThrough, pipeline, Writable } from "node:stream";
+import type { AddressInfo, Socket } from "node:net";
+import { Duplex, PassThrough } from "node:stream";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
 import type { WebSocket } from "ws";
 import { keyDigest } from "../../link/keys.ts";
-import { keepAlive, migrationPath, type MigrationOrder } from "../streams/hop.ts";
+import { keepAlive, migrationPath, migrationPurposes, type MigrationOrder } from "../streams/hop.ts";
 import { channels, StreamEnd } from "../streams/stream-end.ts";
 
-/** A migration has one `control`, one `memory`, one `disk` for each mirror, and `checksums` if it is verified. */
 export type Purpose = MigrationOrder["purpose"];
-const purposes: readonly Purpose[] = ["control", "memory", "disk", "checksums"];
 
 export interface Endpoint {
   readonly host: string;
@@ -35,7 +33,6 @@ export interface Pairing {
 const directDialMs = 3_000;
 const relayedDialMs = 30_000;
 const connectionsMax = 64;
-const batchBytes = 256 * 1024;
 
 /** The handshake names migration and purpose, so it fails at the port of any other migration. */
 const protocolOf = ({ migration }: Pairing, purpose: Purpose): string =>
@@ -70,10 +67,10 @@ export async function listenDirectly(
   take: (purpose: Purpose, connection: Duplex) => void,
   signal: AbortSignal,
 ): Promise<number> {
-  const ALPNProtocols = purposes.map((purpose) => protocolOf(pairing, purpose));
+  const ALPNProtocols = migrationPurposes.map((purpose) => protocolOf(pairing, purpose));
   const options = { ...tlsOptions(pairing), requestCert: true, ALPNProtocols, handshakeTimeout: directDialMs, noDelay: true };
   const server: Server = createServer(options, (socket) => {
-    const purpose = purposes[ALPNProtocols.indexOf(socket.alpnProtocol || "")];
+    const purpose = migrationPurposes[ALPNProtocols.indexOf(socket.alpnProtocol || "")];
     socket.on("error", () => undefined);
     if (purpose !== undefined && isPeer(pairing, socket)) take(purpose, socket);
     else socket.destroy();
@@ -143,34 +140,4 @@ function toDuplex(end: StreamEnd, ws: WebSocket, signal: AbortSignal): Duplex {
   signal.addEventListener("abort", () => ws.terminate());
   if (signal.aborted) ws.terminate();
   return connection;
-}
-
-/** Passes bytes both ways. An error on either side ends both. Both must allow half-open connections, or the last bytes are lost. */
-export function joinSockets(one: Duplex, other: Duplex): void {
-  carry(one, other);
-  carry(other, one);
-}
-
-/**
- * A plain `pipeline` takes three times the CPU. TLS gives 16 KiB at a time, so the pieces of one turn of the event loop go out in one write.
- * And their memory is freed at once, or an agent's small heap would be collected every few megabytes. A socket's pieces are nobody else's.
- */
-function carry(from: Duplex, to: Duplex): void {
-  const mayFree = from instanceof Socket && to instanceof Socket;
-  const batches = new Writable({
-    highWaterMark: batchBytes,
-    writev(batch, done) {
-      const pieces = batch.map(({ chunk }) => chunk as Buffer<ArrayBuffer>);
-      const onWritten = (error?: Error | null): void => {
-        if (mayFree && !error) for (const { buffer, length } of pieces) if (buffer.byteLength === length) buffer.transfer(0);
-        setImmediate(done, error);
-      };
-      to.cork();
-      for (const piece of pieces) to.write(piece, piece === pieces.at(-1) ? onWritten : undefined);
-      to.uncork();
-    },
-    final: (done) => void to.end(done),
-  });
-  to.on("error", () => undefined).once("close", () => batches.writableEnded || batches.destroy());
-  pipeline(from, batches, (error) => error && to.destroy());
 }

@@ -17,11 +17,14 @@ export type StreamFrame =
   | { readonly t: "exit"; readonly code: number }
   | ({ readonly t: "fault" } & Omit<Rejection, "rejected">);
 
+/** A migration has one connection for `control`, one for `memory`, one `disk` for each mirror, and `checksums` if it is verified. */
+export const migrationPurposes = ["control", "memory", "disk", "checksums"] as const;
+
 /** The first frame of such a connection, from the source to the member and from there to the target. */
 export interface MigrationOrder {
   readonly t: "migration";
   readonly migration: string;
-  readonly purpose: "control" | "memory" | "disk" | "checksums";
+  readonly purpose: (typeof migrationPurposes)[number];
 }
 
 export const ticketPath = "/v1/agent/streams/";

@@ -18,6 +18,17 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
+it("tells at once that a task has let go of what it held", async () => {
+  let held = 0;
+  node.onChange = () => void (held = node.supervisor.tasks.length);
+  await node.show(placed());
+  expect(held).toBe(1);
+  await node.show({ "placement/a": { wanted: "ended" } });
+  node.exit(0);
+  await pass();
+  expect(held).toBe(0);
+});
+
 describe("a singleton that stays", () => {
   beforeEach(() => node.show(placed({ singleton: true, stay: true, restart })));
 

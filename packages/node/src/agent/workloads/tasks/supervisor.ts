@@ -48,7 +48,8 @@ export class Supervisor implements Work {
     startsUntil: (id) => this.startsUntil(id),
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
     copyDoubt: (assignment) => this.#copyDoubt(assignment),
-    onReleased: () => this.#wakeWaiting(),
+    // No report changes, but the source of a migration waits for this before it deletes its copy.
+    onReleased: () => [this.#wakeWaiting(), this.#p.onChange()],
     onDeleted: (id) => this.#runners.delete(id),
   };
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { lendToEngine } from "./engine-user.ts";
-import type { Monitor } from "./monitor.ts";
+import { listDrives, withMonitor, type Monitor } from "./monitor.ts";
 import { askMonitor } from "./qmp.ts";
 
 export interface MachineDisk {
@@ -13,10 +13,12 @@ export interface MachineDisk {
   readonly drive: string;
 }
 
-interface Inserted {
-  readonly "node-name": string;
-  readonly image: { readonly "virtual-size": number; readonly "actual-size"?: number };
-  readonly "dirty-bitmaps"?: readonly { readonly name?: string; readonly count: number }[];
+export interface DiskState {
+  readonly node: string;
+  readonly sizeBytes: number;
+  readonly allocatedBytes: number;
+  /** By the tags of the bitmaps. */
+  readonly changedBytes: ReadonlyMap<string, number>;
 }
 
 interface Job {
@@ -56,25 +58,23 @@ export class TrackedDisk {
     [this.#runFolder, this.#drive, this.#blockBytes] = [runFolder, drive, blockBytes];
   }
 
-  /** `changedBytes` is by the tags of the bitmaps. */
-  async inspect() {
-    const jobs = await listJobs(this.#runFolder);
+  async inspect(): Promise<DiskState> {
+    const [jobs, drives] = await withMonitor(this.#runFolder, "qmp", AbortSignal.timeout(askMs), (monitor) =>
+      Promise.all([monitor.ask<readonly Job[]>("query-jobs"), listDrives(monitor)]),
+    );
     if (jobs.length > 0) throw new Error("the machine's disks are busy, as in a migration; the copy is tried again");
-    const blocks = await ask<readonly { device: string; inserted?: Inserted }[]>(this.#runFolder, "query-block");
-    const inserted = blocks.find(({ device }) => device === this.#drive)?.inserted;
-    if (inserted === undefined) throw new Error(`the machine has no drive ${this.#drive}`);
-    const { "virtual-size": sizeBytes, "actual-size": allocatedBytes = sizeBytes } = inserted.image;
-    const ours = (inserted["dirty-bitmaps"] ?? []).filter((each) => each.name?.startsWith(`${name}-`));
+    const drive = drives.find(({ id }) => id === this.#drive);
+    if (drive === undefined) throw new Error(`the machine has no drive ${this.#drive}`);
+    const ours = drive.bitmaps.filter((each) => each.name?.startsWith(`${name}-`));
     const changedBytes = new Map(ours.map((each) => [each.name?.slice(name.length + 1) ?? "", each.count]));
-    return { node: inserted["node-name"], sizeBytes, allocatedBytes, changedBytes };
+    return { node: drive.node, sizeBytes: drive.bytes, allocatedBytes: drive.allocatedBytes, changedBytes };
   }
 
-  async track(tag: string): Promise<void> {
-    await ask(this.#runFolder, "block-dirty-bitmap-add", this.#bitmap((await this.inspect()).node, tag));
+  async track({ node }: DiskState, tag: string): Promise<void> {
+    await ask(this.#runFolder, "block-dirty-bitmap-add", this.#bitmap(node, tag));
   }
 
-  async untrackAllBut(kept: string | undefined): Promise<void> {
-    const { node, changedBytes } = await this.inspect();
+  async untrackAllBut({ node, changedBytes }: DiskState, kept: string | undefined): Promise<void> {
     for (const tag of changedBytes.keys())
       if (tag !== kept) await ask(this.#runFolder, "block-dirty-bitmap-remove", { node, name: `${name}-${tag}` });
   }
@@ -84,6 +84,7 @@ export class TrackedDisk {
    * at the very moment that the image shows. `onBegun` is called soon after that moment. Resolves with the number of blocks.
    */
   async copyInto(image: string, o: CopyOptions) {
+    // A migration may have begun since the caller has looked.
     const [runFolder, { node }] = [this.#runFolder, await this.inspect()];
     // `never` leaves the old bitmap as it is: it is needed again if this copy does not reach the replica.
     const extent =

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { pluggedDrive } from "@aether/core/internal/workloads/placement/machine-record";
 import { firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
 import { isPlugged } from "@aether/core/internal/workloads/spec/storage";
-import { findNamedFile, headBytes, readHead, refuseChangedHeader } from "../../../storage/drivers/disk-head.ts";
+import { findNamedFile, headBytes, parseQcow2Header, readHead, refuseChangedHeader } from "../../../storage/drivers/disk-head.ts";
 import { isFile, move } from "../../../storage/drivers/folder-content.ts";
 import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../../../storage/drivers/qcow2.ts";
 import type { Task } from "../runtime.ts";
@@ -179,10 +179,11 @@ async function inspectImage(file: string, name: string): Promise<Image> {
   const head = await readHead(file);
   const [other] = Object.entries(otherFormats).find(([, magic]) => head.toString("hex", 0, 8).startsWith(magic)) ?? [];
   if (other !== undefined) throw new Error(`${name} has the format ${other}: unpack or convert it to raw or qcow2`);
-  if (head.toString("latin1", 0, 4) !== "QFI\xfb") return { file, format: "raw", sizeBytes: (await stat(file)).size };
+  const { isQcow2, sizeBytes } = parseQcow2Header(head);
+  if (!isQcow2) return { file, format: "raw", sizeBytes: (await stat(file)).size };
   const kind = findNamedFile(head);
   if (kind !== undefined) throw new Error(`${name} names a ${kind} file: make one file of both with qemu-img convert -O qcow2`);
-  return { file, format: "qcow2", sizeBytes: Number(head.readBigUInt64BE(24)) };
+  return { file, format: "qcow2", sizeBytes };
 }
 
 /** The UUID in an ext4 superblock. */

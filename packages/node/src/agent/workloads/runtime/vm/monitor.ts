@@ -90,6 +90,9 @@ export interface Drive {
   readonly node: string;
   readonly file: string;
   readonly bytes: number;
+  readonly allocatedBytes: number;
+  /** `count` is the bytes that each marks as written. */
+  readonly bitmaps: readonly { readonly name?: string; readonly count: number }[];
   readonly isWritable: boolean;
   /** It holds only what differs from an image. */
   readonly isOverlay: boolean;
@@ -101,7 +104,8 @@ interface BlockInfo {
     readonly "node-name": string;
     readonly ro: boolean;
     readonly backing_file_depth: number;
-    readonly image: { readonly filename: string; readonly "virtual-size": number };
+    readonly image: { readonly filename: string; readonly "virtual-size": number; readonly "actual-size"?: number };
+    readonly "dirty-bitmaps"?: Drive["bitmaps"];
   };
 }
 
@@ -115,6 +119,8 @@ export const listDrives = async (monitor: Monitor): Promise<readonly Drive[]> =>
           node: inserted["node-name"],
           file: inserted.image.filename,
           bytes: inserted.image["virtual-size"],
+          allocatedBytes: inserted.image["actual-size"] ?? inserted.image["virtual-size"],
+          bitmaps: inserted["dirty-bitmaps"] ?? [],
           isWritable: !inserted.ro,
           isOverlay: inserted.backing_file_depth > 0,
         },

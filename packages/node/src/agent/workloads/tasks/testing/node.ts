@@ -28,6 +28,7 @@ export class Node {
   readiness = works;
   launch = works;
   isPaused = false;
+  onChange = (): void => undefined;
   prepare: Runtime["prepare"] = works;
   /** "TASK VOLUME" of the attached volumes that are open. */
   readonly disks = new Set<string>();
@@ -114,7 +115,7 @@ export class Node {
       secrets: { fetchSecrets: (task) => this.secrets.fetchSecrets(task), rewriteOf: (task) => this.secrets.rewriteOf(task) },
       runtimeOf: async () => runtime,
       checkHealth: (_task, _signal, kind = "health") => this[kind](),
-      onChange: () => undefined,
+      onChange: () => this.onChange(),
     };
     return new Supervisor(ports, { records: [...this.records.values()], leaseUntil: this.#leaseUntil });
   }
