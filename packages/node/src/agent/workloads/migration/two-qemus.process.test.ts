@@ -1,0 +1,84 @@
+/** Two real QEMUs without a guest, and what their agents do between `prepared` and `received`. */
+import { spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { duplexPair, type Duplex } from "node:stream";
+import { noDisksDigest } from "@aether/core/internal/workloads/migration/protocol";
+import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Monitor } from "../runtime/vm/monitor.ts";
+import { qemu } from "../runtime/vm/qemu-command.ts";
+import { seedFile } from "../runtime/vm/seed.ts";
+import { has } from "../runtime/vm/testing/guests.ts";
+import { Control } from "./control.ts";
+import { receiveMachine } from "./receive.ts";
+import { sendMachine } from "./send.ts";
+import type { Purpose } from "./transport.ts";
+
+const ignore = (): void => undefined;
+
+async function startQemu(byte: number, ...more: readonly string[]) {
+  const [runFolder, ending] = [mkdtempSync(join(tmpdir(), "aether-qemus-")), new AbortController()];
+  const [disk, { signal }] = [join(runFolder, "disk"), ending];
+  writeFileSync(disk, Buffer.alloc(3.5 * MiB, byte));
+  writeFileSync(join(runFolder, seedFile), "");
+  const words = ["-machine", "none", "-m", "2", "-display", "none", "-qmp", "unix:qmp,server=on,wait=off"];
+  const child = spawn(qemu, [...words, "-drive", `if=none,id=root,format=raw,file=${disk}`, ...more], { cwd: runFolder });
+  onTestFinished(() => void [ending.abort(), child.kill("SIGKILL"), rmSync(runFolder, { recursive: true, force: true })]);
+  return { runFolder, disk, signal, monitor: await vi.waitFor(() => Monitor.open(runFolder, "qmp", signal), 60_000) };
+}
+
+/** With checksums. The source waits for `onDial` before each connection. */
+async function migrate(onDial: (purpose: Purpose, copy: string) => unknown, isMirrored = () => true) {
+  const [source, target] = await Promise.all([startQemu(1), startQemu(0, "-S", "-incoming", "defer")]);
+  const [prepared, digests] = [Promise.withResolvers<(purpose: Purpose, connection: Duplex) => void>(), new Array<unknown>()];
+  const dial = async (purpose: Purpose): Promise<Duplex> => {
+    const [[near, far], take] = [duplexPair(), await prepared.promise];
+    await onDial(purpose, target.disk);
+    take(purpose, far);
+    return near;
+  };
+  const send = async () =>
+    sendMachine({
+      ...source,
+      isMirrored,
+      dial,
+      control: new Control(await dial("control"), "a2"),
+      peer: "a2",
+      limits: { pauseMs: 100, bytesPerSecond: null, verify: true },
+      onProgress: ignore,
+      onSwitchover: ignore,
+      onChecksum: (digest) => digests.push(digest),
+    });
+  const onPrepared = async (take: Awaited<typeof prepared.promise>) => prepared.resolve(take);
+  const [{ digest }] = await Promise.all([
+    receiveMachine({ ...target, isMirrored, onPrepared, peer: "a1", isVerified: true }),
+    send(),
+  ]);
+  return { digests: [...digests, digest], isEqual: readFileSync(source.disk).equals(readFileSync(target.disk)) };
+}
+
+describe.skipIf(!has(qemu))("a transfer between two QEMUs (needs QEMU)", { timeout: 120_000 }, () => {
+  it("ends with equal disks and the same checksum", async () => {
+    const { digests, isEqual } = await migrate(ignore);
+    expect([digests, isEqual]).toEqual([[expect.stringMatching(/^(?!0+$)[0-9a-f]{64}$/), digests[0]], true]);
+  });
+
+  it("says so when it has copied no disk", async () => {
+    expect((await migrate(ignore, () => false)).digests).toEqual([noDisksDigest, noDisksDigest]);
+  });
+
+  it("fails when a byte of the copy has flipped", async () => {
+    const flip = (purpose: Purpose, copy: string) => purpose === "checksums" && writeFileSync(copy, "x", { flag: "r+" });
+    await expect(migrate(flip)).rejects.toThrow(/checksums of the copy on a2 differ .* at byte 0 of the disk root/);
+  });
+
+  it("fails when the target cannot write back what has arrived so far", async () => {
+    const file = await open(import.meta.filename);
+    const sync = vi.spyOn(Object.getPrototypeOf(file) as typeof file, "datasync").mockRejectedValue(new Error("EIO"));
+    onTestFinished(() => file.close().then(() => sync.mockRestore()));
+    await expect(migrate((purpose) => purpose === "memory" && new Promise(ignore))).rejects.toThrow("EIO");
+  });
+});
