@@ -71,6 +71,8 @@ async function awaitClaim(host: ManagementHost, connection: Connection, shell: S
 async function addFirstOperator(connection: Connection, home: string, { name, publicKey }: Claimant): Promise<Grant> {
   const { operators } = clientOf(connection.api);
   const body = { name: checkedName(name), role: "operator", publicKey } as const;
+  // On a slow host a new connection may miss its deadline. The claimant's own lasts for 30 s.
+  await awaitCluster(connection.api, 15_000, memberHint);
   const { certificate } = await changeOperators(connection, home, () => operators.add(once({ body })));
   await operators.setAdmin(name, once({ body: { admin: true } }));
   const ca = await readFile(connection.context.ca, "utf8");
