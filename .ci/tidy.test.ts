@@ -93,7 +93,7 @@ describe("source files", () => {
         file.startsWith("bench/") ||
         file.startsWith(".ci/") ||
         /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
-        /^packages\/core\/src\/[a-z/-]+\/testing\/samples\.ts$/.test(file) ||
+        /^packages\/core\/src\/[a-z\d/-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/cli/src/client.ts" ||
         file === "packages/cli/src/delivery/deploy/testing/main.ts" ||
