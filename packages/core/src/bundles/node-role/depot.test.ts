@@ -12,7 +12,7 @@ import { RulesBench } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { blobTag } from "../../workloads/artifact/names.ts";
 import { artifactBackup } from "../../workloads/artifact/restore.ts";
-import { artifacts } from "../../workloads/artifact/state.ts";
+import { artifacts, expiryOf } from "../../workloads/artifact/state.ts";
 import { PushRoleBundle, RemoveRoleBundle } from "../catalogue/commands.ts";
 import { depotLimits } from "../catalogue/names.ts";
 import { catalogueBackup } from "../catalogue/restore.ts";
