@@ -59,7 +59,7 @@ export const run: Run = async (call, shell) => {
       if (launched.error !== undefined) {
         if (launched.error.reason === "digest") await host.clean();
         const code = exitCodeOf[launched.outcome] === exit.rejected ? exit.rejected : exit.failed;
-        throw new Failure(code, printable(`${login}: ${launched.error.message}`), printable(`${launched.error.hint}`));
+        throw new Failure(code, printable(`${login}: ${launched.error.message}`), printable(launched.error.hint));
       }
       waiting.say("joining the cluster");
       return { bytes: sent, result: launched, name: await host.join(invitation, waiting.withinMs) };
@@ -74,10 +74,12 @@ export const run: Run = async (call, shell) => {
     const words = printable(`node ${name} is on duty, with ${role} ${installed?.version ?? ""}`);
     printResult(call, shell, { node: name, role, installed, sentBytes: bytes, steps: result.steps }, words);
   };
-  return untilInterrupted(shell, () => withDepot(call, shell, bootstrap)).finally(() => {
+  try {
+    return await untilInterrupted(shell, () => withDepot(call, shell, bootstrap));
+  } finally {
     progress.end();
-    return logins.close();
-  });
+    await logins.close();
+  }
 };
 
 type Inputs = Pick<Launch, "settings" | "secrets">;
@@ -163,11 +165,11 @@ async function withToken<A>(
   });
 }
 
-function showEvent(event: LauncherEvent, { say, tell }: ReturnType<typeof follow>): void {
-  if (event.type === "staging") say("verifying the blobs");
-  if (event.type === "step") tell(printable(`${event.kind}: ${event.text}`));
-  if (event.type === "undone") tell(printable(`${event.kind}: undone`));
-  if (event.type === "note") tell(printable(event.text));
+function showEvent(event: LauncherEvent, progress: ReturnType<typeof follow>): void {
+  if (event.type === "staging") progress.say("verifying the blobs");
+  if (event.type === "step") progress.tell(printable(`${event.kind}: ${event.text}`));
+  if (event.type === "undone") progress.tell(printable(`${event.kind}: undone`));
+  if (event.type === "note") progress.tell(printable(event.text));
 }
 
 /** Success is what the node's own agent reports. */

@@ -30,7 +30,11 @@ export const gatherDepot: Gatherer = async ({ depot, aether }, context): Promise
 
 async function unpack(archive: string, context: GatherContext): Promise<DepotSettings["bundles"][number]> {
   const source = await openBundle(archive);
-  await writeToFolder(context.scratch, source).finally(() => source.close());
+  try {
+    await writeToFolder(context.scratch, source);
+  } finally {
+    await source.close();
+  }
   const { role, version, sequence } = source.index;
   if (source.signatures.length === 0)
     context.warn(

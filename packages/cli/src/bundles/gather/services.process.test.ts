@@ -76,7 +76,7 @@ it.skipIf(!hasRegistry() || !canRunDocker)(
     const bench = makeGatherBench();
     const open = await startRegistry(bench.folder);
     buildExampleImage(join(bench.folder, "image.tar"));
-    const pushed = await pushArchive(open, "team/web", join(bench.folder, "image.tar")).finally(() => open.close());
+    const pushed = await pushArchive(open, "team/web", join(bench.folder, "image.tar")).finally(() => void open.close());
     // bcrypt of "secret".
     writeFiles(bench.folder, { htpasswd: "reader:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n" });
     const registry = await startRegistry(bench.folder, { htpasswd: { realm: "test", path: join(bench.folder, "htpasswd") } });

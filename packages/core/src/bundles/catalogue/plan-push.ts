@@ -32,7 +32,7 @@ export function planPush(world: World, text: string, given: readonly string[], n
   const indexBytes = Buffer.from(text);
   const [id, index] = [`sha256:${hash("sha256", indexBytes)}`, parseRoleIndex(indexBytes)];
   if (typeof index === "string")
-    return reject("invalid", `this is no index of a role bundle: ${index}`, "see: aether bundle verify FILE");
+    return reject("invalid", `this is no index of a role bundle: ${index}`, "see: aether bundle verify FILE --signers FILE");
   const signatures = chooseSignatures(
     world,
     index,

@@ -45,7 +45,7 @@ const fields = record({
   components: list(
     record({
       kind: choice(...componentKinds),
-      settings: refine(anything, (settings, fault): NonNullable<unknown> => {
+      settings: refine(anything, (settings, fault): object => {
         if (!isRecord(settings)) fault([], "must be an object");
         return settings ?? {};
       }),

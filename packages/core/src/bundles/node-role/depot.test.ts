@@ -65,7 +65,9 @@ class DepotBench extends RolloutBench {
   tell(node: string, state: Partial<RoleReceipt>): readonly string[] {
     const idle = { state: "installing", why: "", installed: null, drift: [], driftCount: 0, run: "a", steps: [] } as const;
     const report = ReportNodeRole.of(node, { stamp: this.stamp(node), state: { ...idle, ...state } });
-    return this.must(report, { name: node, role: "agent" }).events.map((event) => String(event["step"] ?? event.type));
+    return this.must(report, { name: node, role: "agent" }).events.map((event) =>
+      typeof event["step"] === "string" ? event["step"] : event.type,
+    );
   }
 
   offered(node: string): string | null | undefined {

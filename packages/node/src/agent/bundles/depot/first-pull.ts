@@ -67,9 +67,11 @@ export class FirstPull implements Reporter {
       this.#woken = new AbortController();
       const [orders, woken] = [this.#orders, AbortSignal.any([this.#woken.signal, signal])];
       const wanted = orders?.settled === true ? rolesInView.get(orders.view, node) : undefined;
-      const call = { signal, view: () => (this.#orders ?? (orders as Orders)).view };
+      const call = orders && { signal, view: () => (this.#orders ?? orders).view };
       const pauseMs =
-        wanted && (await this.#pass(wanted, call, woken).catch((error: unknown) => (woken.aborted ? 0 : this.#fail(error))));
+        wanted &&
+        call &&
+        (await this.#pass(wanted, call, woken).catch((error: unknown) => (woken.aborted ? 0 : this.#fail(error))));
       await pause(clock, pauseMs ?? reportEveryMs, woken).catch(() => undefined);
     }
   }
