@@ -4,6 +4,7 @@ import type { MigrationShown } from "@aether/core/internal/maintenance/migration
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { MigrateInstance } from "@aether/core/internal/workloads/migration/commands";
 import { workloadOf } from "@aether/core/internal/workloads/placement/state";
+import { unrecorded } from "@aether/core/internal/workloads/placement/machine-record";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -11,6 +12,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { untilInterrupted } from "../../base/terminal/interrupt.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 
 const pollMs = 100;
 
@@ -20,8 +22,16 @@ export async function startMigration(
   body: Omit<typeof MigrateInstance.Type, "type" | "id" | "cause" | "keepMs">,
 ): Promise<string> {
   const id = randomBytes(4).toString("hex");
-  await clientOf(api).migrations.start(id, once({ body }));
-  return id;
+  const waiting = { what: "the machine can migrate", withinMs: unrecorded.patienceMs, everyMs: 200 };
+  return waitFor<string>(waiting, async () => {
+    try {
+      await clientOf(api).migrations.start(id, once({ body }));
+      return { ready: id };
+    } catch (error) {
+      if (error instanceof Failure && error.message.endsWith(unrecorded.why)) return { waiting: error.message };
+      throw error;
+    }
+  });
 }
 
 /** Tells its progress on stderr. Throws unless the machine has moved. */

@@ -1,6 +1,9 @@
 /** What decides where a running machine can migrate to. Agents load this file, so it holds no Schema. */
 import { hash } from "node:crypto";
 
+/** An agent reads the record from QEMU after it has reported the guest: at each start or arrival, and after its own restart. */
+export const unrecorded = { why: "its node has not reported its machine type and CPU", patienceMs: 30_000 };
+
 /** What a running QEMU machine reports as `machine` in its placement's receipt. A machine without this record does not migrate. */
 export interface MachineRecord {
   /** As QEMU has resolved it: "pc-q35-7.2". */

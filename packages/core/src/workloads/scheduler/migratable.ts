@@ -17,7 +17,7 @@ import { instanceOf, spareHolders } from "../migration/state.ts";
 import { templateOf } from "../placement/decide.ts";
 import { attachmentNeeds, withDisks } from "../placement/disks.ts";
 import { PlacementMigrationFailed } from "../placement/events.ts";
-import { machineNeeds } from "../placement/machine-record.ts";
+import { machineNeeds, unrecorded } from "../placement/machine-record.ts";
 import { isActive, type Placement, type PlacementRow } from "../placement/state.ts";
 import { needsIn } from "../secret/needs.ts";
 import { needsLevel6Agent } from "../spec/level6-template.ts";
@@ -37,8 +37,6 @@ export const migrationsMax = { inCluster: 5, ofNode: 2 } as const;
 
 /** After so many failed migrations a drain stops the machine, unless it {@link holdsUpDrain}. */
 const failuresMax = 2;
-/** An agent reads the record from QEMU after it has reported the guest: at each start or arrival, and after its own restart. */
-const unrecorded = { why: "its node has not reported its machine type and CPU", patienceMs: 30_000 };
 const [retryMs, patientRetryMs, turnPollMs] = [5_000, 60_000, 1_000];
 
 /** What a migration's operation holds. */
