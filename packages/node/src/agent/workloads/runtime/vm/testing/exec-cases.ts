@@ -46,7 +46,8 @@ export function execCases(running: () => readonly [Runtime, Task]): void {
     shell.resize({ rows: 40, columns: 120 });
     await expect.poll(() => screen).toContain("xterm 40 120");
     shell.stdin.write("\x03");
-    await expect.poll(() => screen).toMatch(/\^C.*# /s);
+    // The prompt shows that the loop has ended. The echo of ^C may be lost, since an interrupt flushes the terminal.
+    await expect.poll(() => screen).toMatch(/xterm 40 120.*# /s);
     shell.stdin.write("exit 5\r");
     expect(await shell.exited).toBe(5);
   });
