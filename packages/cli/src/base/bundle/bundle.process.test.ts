@@ -42,8 +42,13 @@ it("the bundle makes a node of a machine that has nothing of ours", async () => 
     const machine = room.machines.get("srv-1");
     const log = readFileSync(machine?.logFile ?? "", "utf8");
     expect(log).toContain("listening");
-    // The agent's build holds nothing of a member, whose build is five times as large.
-    expect(readFileSync(join(machine?.root ?? "", "opt/aether/aetherd-agent.js")).length).toBeLessThan(2 * 2 ** 20);
+    // The agent's build holds nothing of a member. esbuild names each source in a comment.
+    const readBuild = (name: string): string => readFileSync(join(machine?.root ?? "", "opt/aether", name), "utf8");
+    const [member, agent] = [readBuild("aetherd.js"), readBuild("aetherd-agent.js")];
+    const ofMembers = ["packages/raft/", "packages/store/", "node_modules/effect/", "node_modules/undici/"];
+    expect(ofMembers.filter((path) => member.includes(`\n// ${path}`))).toEqual(ofMembers);
+    expect(ofMembers.filter((path) => agent.includes(`\n// ${path}`))).toEqual([]);
+    expect(agent.length).toBeLessThan(member.length / 4);
     expect(realpathSync(`/proc/${machine?.pid}/exe`)).toBe(join(realpathSync(machine?.root ?? ""), "opt/aether/bin/node"));
   } finally {
     await room.close();
