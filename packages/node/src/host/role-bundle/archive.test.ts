@@ -13,7 +13,8 @@ import { blobEntry } from "./layout.ts";
 import { openBundle } from "./open.ts";
 import { makeTestBundle } from "./testing/test-bundle.ts";
 import { verifyIndex } from "./trust.ts";
-import { BadBundle, verifiedContent } from "./verified.ts";
+import { BadBundle, chunkBytes, verifiedContent } from "./verified.ts";
+import { writeSynced } from "./write-synced.ts";
 import { writeArchive, writeToFolder } from "./write.ts";
 
 const [ada, bob] = [makeKey("ada"), makeKey("bob")];
@@ -56,6 +57,13 @@ describe("an archive", () => {
     );
   });
 
+  it("gives back files of several chunks", async () => {
+    const large = { noise: randomBytes(2 * chunkBytes + 1), text: Buffer.from(randomBytes(2 * chunkBytes).toString("hex")) };
+    const path = join(scratch(), "gnb.role");
+    await writeArchive(path, makeTestBundle({ components: [{ kind: "files", files: large }], signWith: ada }));
+    expect((await readAll(path)).map((content) => digestOf(content))).toEqual([digestOf(large.noise), digestOf(large.text)]);
+  });
+
   it("is refused with a changed byte in any header or entry, and when it is cut", async () => {
     const path = await written();
     const whole = readFileSync(path);
@@ -82,6 +90,12 @@ describe("an archive", () => {
     await expect(writeArchive(join(folder, "gnb.role"), damaged)).rejects.toThrow(BadBundle);
     expect(readdirSync(folder)).toEqual([]);
   });
+});
+
+it("a sync that fails in the middle of a file ends its write", async () => {
+  const chunks = Array<Buffer>(100).fill(Buffer.alloc(chunkBytes));
+  // Linux takes writes to /dev/null, and refuses to sync it. The last sync of a file is an fsync.
+  await expect(writeSynced("/dev/null", chunks)).rejects.toThrow("EINVAL: invalid argument, fdatasync");
 });
 
 it("a blob that unpacks to more than its file's size yields none of the excess", async () => {

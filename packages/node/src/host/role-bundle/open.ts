@@ -82,14 +82,20 @@ function tryHeader(header: Buffer): TarEntry | undefined {
   }
 }
 
-/** By position, so that several blobs of one archive can be read at once. */
+/** By position, so that several blobs of one archive can be read at once. It reads a chunk ahead of its consumer. */
 async function* readRange(file: FileHandle, start: number, bytes: number, signal?: AbortSignal): AsyncGenerator<Buffer> {
-  for (let done = 0; done < bytes;) {
+  const readAt = (done: number) => {
+    if (done >= bytes) return null;
+    const reading = file.read(Buffer.allocUnsafe(Math.min(chunkBytes, bytes - done)), { position: start + done });
+    // A consumer that stops early never awaits it.
+    reading.catch(() => undefined);
+    return reading;
+  };
+  for (let done = 0, next = readAt(0); next !== null;) {
+    const { buffer: chunk, bytesRead } = await next;
     signal?.throwIfAborted();
-    const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, bytes - done));
-    const { bytesRead } = await file.read(chunk, 0, chunk.length, start + done);
     if (bytesRead === 0) return;
-    done += bytesRead;
+    next = readAt((done += bytesRead));
     yield chunk.subarray(0, bytesRead);
   }
 }

@@ -11,7 +11,8 @@ export class BadBundle extends Error {
   override readonly name = "BadBundle";
 }
 
-export const chunkBytes = 256 * 1024;
+/** Each chunk goes to a thread and back for its read, for zstd and for its write. On a busy host, small ones wait more than they work. */
+export const chunkBytes = 1 << 20;
 
 type Blobs = Pick<BundleSource, "readBlob">;
 

@@ -1,9 +1,9 @@
 /** Writes role bundles, whole or not at all. Each blob is verified as it is copied, and synced: the disk may be a stick that is pulled next. */
 import { randomBytes } from "node:crypto";
-import { createReadStream, createWriteStream } from "node:fs";
+import { createReadStream } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { finished, pipeline } from "node:stream/promises";
+import { finished } from "node:stream/promises";
 import { Readable } from "node:stream";
 import { listFolder, readIfThere, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import { parseRoleIndex } from "@aether/core/internal/bundles/format/parse-index";
@@ -14,6 +14,7 @@ import { padding, tarEnd, tarHeader } from "../tar.ts";
 import { blobEntry, entryInArchive, folderInDepot, indexEntry, signatureEntry } from "./layout.ts";
 import type { BundleSource } from "./source.ts";
 import { BadBundle, chunkBytes, verifiedBlob } from "./verified.ts";
+import { writeSynced } from "./write-synced.ts";
 
 export type BundleParts = Pick<BundleSource, "indexBytes" | "signatures" | "readBlob">;
 
@@ -78,7 +79,7 @@ function holdsBlob(path: string, blob: BlobRef): Promise<boolean> {
 async function replaceFile(path: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
   const draft = join(dirname(path), `.${basename(path)}.${randomBytes(4).toString("hex")}.part`);
   try {
-    await pipeline(chunks, createWriteStream(draft, { flush: true, highWaterMark: 4 * chunkBytes }));
+    await writeSynced(draft, chunks);
     await rename(draft, path);
   } finally {
     await rm(draft, { force: true });

@@ -1,13 +1,14 @@
 /** The content of the installed and the previous bundle, by digest. It serves repairs and rollbacks without the bundle's file. */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { open, rename, rm, stat } from "node:fs/promises";
+import { rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ifMissing, listFolder, makeFolder, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { BadBundle, verifiedContent } from "../../../host/role-bundle/verified.ts";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
+import { writeSynced } from "../../../host/role-bundle/write-synced.ts";
 import { LauncherFault } from "./events.ts";
 import { statePath } from "./state.ts";
 
@@ -51,16 +52,10 @@ export class Store {
     const path = storedPath(this.#root, file);
     if (await this.#holds(file)) return path;
     await makeFolder(dirname(path), 0o755);
-    const draft = await open(`${path}.draft`, "w", 0o644);
     try {
-      for await (const chunk of this.fetch(file)) {
-        await draft.writeFile(chunk);
-        onBytes?.(chunk.length);
-      }
-      await draft.sync();
+      await writeSynced(`${path}.draft`, this.fetch(file, onBytes), 0o644);
       await rename(`${path}.draft`, path);
     } finally {
-      await draft.close();
       await rm(`${path}.draft`, { force: true });
     }
     await syncFolder(dirname(path));
@@ -77,13 +72,14 @@ export class Store {
   }
 
   /** The content from the source. It throws at its end if it is not what the index says. */
-  async *fetch(file: BundleFile): AsyncIterable<Uint8Array> {
+  async *fetch(file: BundleFile, onBytes?: (bytes: number) => void): AsyncIterable<Uint8Array> {
     const source = this.#source;
     if (source === undefined)
       throw new LauncherFault("state", `the host's copy of ${file.name} is missing or damaged`, "run aetherd bundle repair FILE");
     try {
       for await (const chunk of verifiedContent(source, file, this.#signal)) {
         this.#signal.throwIfAborted();
+        onBytes?.(chunk.length);
         yield chunk;
       }
     } catch (error) {
