@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { say, type Stage } from "../stage.ts";
 import type { ArchiveFigures, Phases } from "./tables.ts";
 
-const aether = join(import.meta.dirname, "../../packages/cli/dist/aether.js");
+const dist = join(import.meta.dirname, "../../packages/cli/dist");
 const files = 12;
 
 const byHand: Phases<string> = {
@@ -18,20 +18,14 @@ const byHand: Phases<string> = {
 };
 
 const ours: Phases<string> = {
-  build: `"$NODE" "$AETHER" bundle build --spec big.yaml --key key --to out`,
-  verify: `"$NODE" "$AETHER" bundle verify out/big-1.role --signers signers`,
-  stage: `"$NODE" "$STAGE" out/big-1.role signers out/host`,
+  build: `"$NODE" "$DIST/aether.js" bundle build --spec big.yaml --key key --to out`,
+  verify: `"$NODE" "$DIST/aether.js" bundle verify out/big-1.role --signers signers`,
+  stage: `AETHER_ROOT="$PWD/out" "$NODE" "$DIST/aetherd.js" bundle stage out/big-1.role --signers signers`,
 };
 
 export async function measureArchive({ options: { quick } }: Stage): Promise<ArchiveFigures> {
   const [folder, fileMiB, rounds] = [mkdtempSync(join(tmpdir(), "aether-bench-role-")), quick ? 16 : 256, quick ? 1 : 3];
-  const env = {
-    ...process.env,
-    XDG_CACHE_HOME: folder,
-    NODE: process.execPath,
-    AETHER: aether,
-    STAGE: join(import.meta.dirname, "stage.ts"),
-  };
+  const env = { ...process.env, XDG_CACHE_HOME: folder, NODE: process.execPath, DIST: dist };
   const time = async (script: string) => {
     await promisify(execFile)("/usr/bin/time", ["-f", "%e %U %S %M", "-o", "took", "sh", "-ec", script], { cwd: folder, env });
     const [seconds = NaN, user = NaN, system = NaN, kiB = NaN] = readFileSync(join(folder, "took"), "utf8")
@@ -40,7 +34,8 @@ export async function measureArchive({ options: { quick } }: Stage): Promise<Arc
     return { seconds, cpuSeconds: user + system, peakMiB: kiB / 1_024 };
   };
   const run = async ({ build, verify, stage }: Phases<string>) => {
-    await time("rm -rf out; mkdir out; sync");
+    // `out` also stands for the host.
+    await time("rm -rf out; mkdir -p out/etc; printf 'ID=debian\\nVERSION_CODENAME=bookworm\\n' > out/etc/os-release; sync -f .");
     return { build: await time(build), verify: await time(verify), stage: await time(stage) };
   };
   try {
