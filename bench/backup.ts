@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import type { BackupData, Window } from "./results.ts";
 import { windowOf } from "./snapshot.ts";
-import { pause, say, type Stage } from "./stage.ts";
+import { pause, report, type Stage } from "./stage.ts";
 import { median } from "./statistics.ts";
 
 const program = join(import.meta.dirname, "lone-backup.ts");
@@ -45,7 +45,7 @@ export async function measureBackup(stage: Stage): Promise<BackupData> {
         const result = await runAlone(dir, side.rows, quick ? 20 : 60, ["--stream", stream]);
         side.ms.push(median(result.took));
         side.cpuMs.push(median(result.cpu));
-        say(`${side.rows} rows: first ${result.first.ms} ms, then ${median(result.took)} ms for ${changes} changes`);
+        report(`${side.rows} rows: first ${result.first.ms} ms, then ${median(result.took)} ms for ${changes} changes`);
         if (side.rows === rows) {
           first.ms.push(result.first.ms);
           first.cpuMs.push(result.first.cpuMs);
@@ -54,7 +54,7 @@ export async function measureBackup(stage: Stage): Promise<BackupData> {
           if (round === 0) first.addCommitMs.push(await addAndCommit(dir));
           const paced = await runAlone(mkdtempSync(join(folder, "lone-")), rows, 0, ["--paced"]);
           first.pacedMs.push(paced.first.ms);
-          say(`at its own pace ${paced.first.ms} ms; git fast-import ${first.fastImportMs.at(-1)} ms`);
+          report(`at its own pace ${paced.first.ms} ms; git fast-import ${first.fastImportMs.at(-1)} ms`);
         }
         rmSync(dir, { recursive: true });
       }
@@ -127,7 +127,7 @@ async function sizes(dir: string, rows: number, backups: number): Promise<Backup
   await run("git", ["clone", "--quiet", "--bare", "--no-local", ours, clone]);
   await run("git", ["-C", clone, "gc", "--quiet", "--prune=now"]);
   const [bytes, gcBytes] = [packBytes(ours), packBytes(clone)];
-  say(
+  report(
     `after ${backups} backups: ${bytes} bytes, ${gcBytes} after git gc; ${result.packing.count} times packed, ${result.packing.ms} ms`,
   );
   return { rows, backups, bytes, gcBytes, packed: result.packing.count, packedMs: result.packing.ms, p50Ms: median(result.took) };
@@ -154,7 +154,7 @@ async function besideCommits(stage: Stage, rows: number, ms: number): Promise<Ba
     const { things } = await cluster.backUp();
     const during = window(from, Date.now());
     if (things < rows) throw new Error(`a backup of ${things} things, where there are ${rows}`);
-    say(
+    report(
       `commits: p99 ${without.p99.toFixed(1)} ms, and ${during.p99.toFixed(1)} ms in ${during.seconds.toFixed(1)} s of a full backup`,
     );
     return { rows, everyMs, without, during };

@@ -10,7 +10,7 @@ import { lone } from "./backup.ts";
 import { etcdctlThere, startEtcd } from "./etcd/etcd-cluster.ts";
 import { fill } from "./fill.ts";
 import type { BringBackData } from "./results.ts";
-import { say, type Stage } from "./stage.ts";
+import { report, type Stage } from "./stage.ts";
 
 const roundsMax = 3;
 /** Bytes of a value: a row of 600. */
@@ -33,10 +33,10 @@ export async function measureBringBack(stage: Stage): Promise<BringBackData> {
       aether.verifyMs.push(verifyMs);
       aether.restoreMs.push(restoreMs);
       aether.totalMs.push(totalMs);
-      say(`${rows} rows: verified in ${verifyMs} ms, restored in ${restoreMs} ms, bootstrap in all ${totalMs} ms`);
+      report(`${rows} rows: verified in ${verifyMs} ms, restored in ${restoreMs} ms, bootstrap in all ${totalMs} ms`);
     }
     const peer = etcd && etcdctlThere() ? await etcdRestores(join(folder, "etcd"), rows, rounds) : null;
-    if (peer === null) say("etcd is left out: etcdctl (Debian's etcd-client) is not here, or was not wanted");
+    if (peer === null) report("etcd is left out: etcdctl (Debian's etcd-client) is not here, or was not wanted");
     return { rows, aether, etcd: peer };
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -80,14 +80,14 @@ function run(args: readonly string[], home: string, onText: (text: string) => vo
       env: { ...process.env, AETHER_HOME: home },
       stdio: ["ignore", "ignore", "pipe"],
     });
-    let said = "";
+    let output = "";
     child.stderr.on("data", (chunk: Buffer) => {
-      said += chunk.toString();
-      onText(said);
+      output += chunk.toString();
+      onText(output);
     });
     child.once("error", reject);
     child.once("close", (code) =>
-      code === 0 ? resolve() : reject(new Error(`aether ${args.join(" ")} ended with ${code}: ${said}`)),
+      code === 0 ? resolve() : reject(new Error(`aether ${args.join(" ")} ended with ${code}: ${output}`)),
     );
   });
 }
@@ -102,7 +102,7 @@ async function etcdRestores(folder: string, rows: number, rounds: number): Promi
       const { restoreMs, servesMs } = await cluster.restoreSnapshot(snapshot);
       measured.restoreMs.push(restoreMs);
       measured.servesMs.push(servesMs);
-      say(`etcd: restored in ${Math.round(restoreMs)} ms, serves after ${Math.round(servesMs)} ms`);
+      report(`etcd: restored in ${Math.round(restoreMs)} ms, serves after ${Math.round(servesMs)} ms`);
     }
     return measured;
   } finally {

@@ -19,7 +19,7 @@ import {
   type OpenVendor,
   type VendorName,
 } from "./cloud-vendors.ts";
-import { say, type Stage } from "./stage.ts";
+import { report, type Stage } from "./stage.ts";
 
 const run = promisify(execFile);
 const delayMs = 100;
@@ -36,13 +36,13 @@ export async function measureClouds(stage: Stage): Promise<CloudsData> {
     const together = await madeBy(name, names, true);
     const alone = await madeBy(name, names.slice(0, 1), true);
     const inTurn = quick ? null : await madeBy(name, names, false);
-    say(
+    report(
       `${name}: ${nodes} machines in ${Math.round(together.runningMs)} ms with ${together.calls} calls, one in ${Math.round(alone.runningMs)}`,
     );
-    const looks = [];
-    for (const count of quick ? [100] : [100, 1_000]) looks.push(await lookAt(name, count, quick ? 3 : 10));
-    say(`${name}: ${looks.map(({ machines, calls }) => `${machines} machines in ${calls} calls`).join(", ")}`);
-    all.push({ name, pageSize: vendors[name].pageSize, together, alone, inTurn, peer: await peerOf(name), looks });
+    const listings = [];
+    for (const count of quick ? [100] : [100, 1_000]) listings.push(await measureListing(name, count, quick ? 3 : 10));
+    report(`${name}: ${listings.map(({ machines, calls }) => `${machines} machines in ${calls} calls`).join(", ")}`);
+    all.push({ name, pageSize: vendors[name].pageSize, together, alone, inTurn, peer: await peerOf(name), looks: listings });
   }
   return { delayMs, nodes, bootMs: pace.bootMs, vendors: all };
 }
@@ -71,7 +71,7 @@ async function madeBy(name: VendorName, wanted: readonly string[], isTogether: b
 }
 
 /** Machines that nothing has happened to, listed again and again by a process of its own. */
-async function lookAt(name: VendorName, machines: number, rounds: number): Promise<CloudVendorData["looks"][number]> {
+async function measureListing(name: VendorName, machines: number, rounds: number): Promise<CloudVendorData["looks"][number]> {
   const open = await openVendor(name, atOnce, 0);
   await fillWith(name, open, machines);
   // What a process asks before its first look: a token, and a list of nothing.
@@ -172,7 +172,7 @@ async function peerOf(name: VendorName): Promise<PeerData | null> {
     for (const node of names) await run(peer.program, [...peer.create(node)], { env });
     return { program: peer.program, ms: performance.now() - began, calls: open.calls() };
   } catch (failure) {
-    say(`${peer.program} is left out: ${String(failure)}`);
+    report(`${peer.program} is left out: ${String(failure)}`);
     return null;
   } finally {
     await open.close();

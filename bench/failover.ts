@@ -4,7 +4,7 @@
  */
 import type { BenchCluster } from "./load.ts";
 import type { FailoverData } from "./results.ts";
-import { pause, say, type Stage } from "./stage.ts";
+import { pause, report, type Stage } from "./stage.ts";
 import { silenceAround } from "./statistics.ts";
 import { untilCaughtUp } from "./catching-up.ts";
 
@@ -24,7 +24,7 @@ export async function measureFailover(stage: Stage): Promise<FailoverData> {
     for (const [at, { name, cluster }] of clusters.entries()) {
       const ms = await outage(cluster);
       sides[at]?.ms.push(ms);
-      say(`kill ${kill} of ${stage.options.kills}, ${name}: ${Math.round(ms)} ms without a commit`);
+      report(`kill ${kill} of ${stage.options.kills}, ${name}: ${Math.round(ms)} ms without a commit`);
     }
   }
   return { electionMs, everyMs, sides };

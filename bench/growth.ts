@@ -5,7 +5,7 @@
 import { fill } from "./fill.ts";
 import { costsOf } from "./process-costs.ts";
 import type { GrowthData, GrowthPoint } from "./results.ts";
-import { pause, say, type NamedCluster, type Stage } from "./stage.ts";
+import { pause, report, type NamedCluster, type Stage } from "./stage.ts";
 import { sum } from "./statistics.ts";
 
 const inFlight = 256;
@@ -62,6 +62,6 @@ async function measure(side: NamedCluster, step: Step, { rounds, seconds }: Stag
   const [rate, entries, rows] = [point.perSecond.at(-1) ?? 0, step.entries, step.rows].map((value) =>
     Math.round(value).toLocaleString("en"),
   );
-  say(`${entries} entries behind, ${rows} rows: ${rate}/s, p99 ${point.p99.at(-1)?.toFixed(1)} ms in the last round`);
+  report(`${entries} entries behind, ${rows} rows: ${rate}/s, p99 ${point.p99.at(-1)?.toFixed(1)} ms in the last round`);
   return point;
 }

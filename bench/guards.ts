@@ -10,7 +10,7 @@ import { inspect, type Inspector } from "./inspector.ts";
 import type { BenchCluster } from "./load.ts";
 import { costsOf } from "./process-costs.ts";
 import type { Guard, GuardsData } from "./results.ts";
-import { pause, say, smallKeys, type Stage } from "./stage.ts";
+import { pause, report, smallKeys, type Stage } from "./stage.ts";
 import { lowest, median, sum } from "./statistics.ts";
 
 /** raft.md, section 6.3 of the issue's reference, except where the comment says otherwise. */
@@ -62,7 +62,7 @@ export async function measureGuards(stage: Stage): Promise<GuardsData> {
 }
 
 function verdict(name: string, rule: string, measured: string, holds: boolean): Guard {
-  say(`${holds ? "holds" : "LOST "}  ${name}: ${measured} (${rule})`);
+  report(`${holds ? "holds" : "LOST "}  ${name}: ${measured} (${rule})`);
   return { name, rule, measured, holds };
 }
 
@@ -201,12 +201,12 @@ async function heaps({ stage, cluster, inspectors }: Watched): Promise<Guard[]> 
       bytes.map((each) => each / 2 ** 20),
       1,
     );
-    say(`heaps after ${((performance.now() - began) / 60_000).toFixed(1)} minutes: ${list} MiB`);
+    report(`heaps after ${((performance.now() - began) / 60_000).toFixed(1)} minutes: ${list} MiB`);
   }
   running = false;
   await load;
   return samples.map((bytes, member) => {
-    const { before, after, growth } = floors(bytes);
+    const { before, after, growth } = minimums(bytes);
     const rule = `the floor of a heap grows by less than ${limits.heapGrowthShare * 100} % under constant load`;
     const [from, to] = [before, after].map((each) => (each / 2 ** 20).toFixed(1));
     const measured = `from ${from} to ${to} MiB in ${commits.toLocaleString("en")} commits`;
@@ -215,7 +215,7 @@ async function heaps({ stage, cluster, inspectors }: Watched): Promise<Guard[]> 
 }
 
 /** The lowest of the first third and of the last; `growth` as a share of the former. NaN of fewer than three samples. */
-export function floors(samples: readonly number[]): { before: number; after: number; growth: number } {
+export function minimums(samples: readonly number[]): { before: number; after: number; growth: number } {
   const third = Math.floor(samples.length / 3);
   const before = lowest(samples.slice(0, third));
   const after = lowest(samples.slice(samples.length - third));

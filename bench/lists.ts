@@ -4,7 +4,7 @@ import { fill } from "./fill.ts";
 import type { BenchCluster } from "./load.ts";
 import { residentMiB } from "./process-costs.ts";
 import type { ListsData } from "./results.ts";
-import { pause, say, type Stage } from "./stage.ts";
+import { pause, report, type Stage } from "./stage.ts";
 
 const readers = 10;
 /** With the thresholds they stay within the limit. */
@@ -26,7 +26,7 @@ export async function measureLists(stage: Stage): Promise<ListsData> {
       const asked = await cluster.leader();
       runs.push(await watched(cluster, asked, () => Promise.all(Array.from({ length: readers }, () => cluster.listAll(asked)))));
       if ((await cluster.leader()) !== asked) leaderChanges++;
-      say(`${name}: round ${round + 1} of ${rounds}`);
+      report(`${name}: round ${round + 1} of ${rounds}`);
     }
     const most = (field: keyof typeof quiet): number => Math.max(...runs.map((run) => run[field]));
     sides.push({

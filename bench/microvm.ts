@@ -78,12 +78,12 @@ function measureMemory(first: number): Pick<Round, "engineMb" | "helpersMb"> {
 const bytesOf = (mapping: string, field: string): number =>
   1024 * Number(new RegExp(`^${field}: +(\\d+)`, "m").exec(mapping)?.[1] ?? 0);
 
-async function measureEngine(runtimes: Runtimes, vm: Machine, count: number, isJudged: boolean): Promise<string[]> {
+async function measureEngine(runtimes: Runtimes, vm: Machine, count: number, hasGoal: boolean): Promise<string[]> {
   const rounds: Round[] = [];
   // The first round fills the page cache, and tries KVM.
   for (let at = 0; at <= count; at++) rounds.push(await measureRound(runtimes, vm));
   const middle = (figure: keyof Round): number => median(rounds.slice(1).map((round) => round[figure]));
-  const verdict = (value: number, goal: number): string => (isJudged ? (value <= goal ? "reached" : "missed") : "not judged");
+  const verdict = (value: number, goal: number): string => (hasGoal ? (value <= goal ? "reached" : "missed") : "not judged");
   return [
     whole(middle("startMs")),
     whole(middle("guestMs")),

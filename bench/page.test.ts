@@ -4,7 +4,7 @@ import { separate, parseBench } from "./options.ts";
 import { defaultPage, partBlock, partNames, withBlocks } from "./page.ts";
 import { parts } from "./parts.ts";
 import { countsOf } from "./inspector.ts";
-import { floors } from "./guards.ts";
+import { minimums } from "./guards.ts";
 import { growthSteps } from "./growth.ts";
 import { replayRate } from "./replay.ts";
 import { withRoom } from "./roomy-build.ts";
@@ -81,9 +81,9 @@ describe("what parts make of what they see", () => {
   });
 
   it("a heap that rises and falls has a floor; one that leaks raises it", () => {
-    expect(floors([30, 38, 34, 31, 37, 35, 30, 39, 33])).toMatchObject({ before: 30, after: 30, growth: 0 });
-    expect(floors([30, 38, 34, 40, 48, 44, 45, 58, 54]).growth).toBe(0.5);
-    expect(floors([30, 31]).growth).toBeNaN();
+    expect(minimums([30, 38, 34, 31, 37, 35, 30, 39, 33])).toMatchObject({ before: 30, after: 30, growth: 0 });
+    expect(minimums([30, 38, 34, 40, 48, 44, 45, 58, 54]).growth).toBe(0.5);
+    expect(minimums([30, 31]).growth).toBeNaN();
   });
 
   it("the daemon with room for many rows differs in one number, which must be there once", () => {

@@ -5,7 +5,7 @@
 import { costsOf, residentMiB } from "./process-costs.ts";
 import type { LoadOptions } from "./load.ts";
 import type { PointsData, Round } from "./results.ts";
-import { pause, say, smallKeys, type NamedCluster, type Stage } from "./stage.ts";
+import { pause, report, smallKeys, type NamedCluster, type Stage } from "./stage.ts";
 
 const sizeBytes = 256;
 /** Between two measurements, so that one side's afterwork is not the other's load. */
@@ -51,7 +51,7 @@ async function measurePoints(stage: Stage, all: readonly Series[]): Promise<Poin
   const { inFlight: points, rounds, seconds } = stage.options;
   for (const inFlight of points) for (const each of all) each.totals.set(inFlight, await sized(each, inFlight, seconds));
   for (let round = 1; round <= rounds; round++) {
-    say(`round ${round} of ${rounds}`);
+    report(`round ${round} of ${rounds}`);
     for (const inFlight of points) for (const each of round % 2 === 1 ? all : all.toReversed()) await measure(each, inFlight);
   }
   return {
@@ -89,5 +89,5 @@ async function measure(each: Series, inFlight: number): Promise<void> {
   rounds.push({ ...result, costs });
   each.rounds.set(inFlight, rounds);
   const rate = Math.round(result.perSecond).toLocaleString("en");
-  say(`${each.name}, ${inFlight} in flight: ${rate}/s, p50 ${result.p50.toFixed(2)}, p99 ${result.p99.toFixed(2)} ms`);
+  report(`${each.name}, ${inFlight} in flight: ${rate}/s, p50 ${result.p50.toFixed(2)}, p99 ${result.p99.toFixed(2)} ms`);
 }

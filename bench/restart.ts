@@ -5,7 +5,7 @@
 import { untilCaughtUp } from "./catching-up.ts";
 import type { BenchCluster } from "./load.ts";
 import type { RestartData } from "./results.ts";
-import { pause, say, type Stage } from "./stage.ts";
+import { pause, report, type Stage } from "./stage.ts";
 
 const pollMs = 5;
 const servesMaxMs = 120_000;
@@ -22,7 +22,7 @@ export async function measureRestart(stage: Stage): Promise<RestartData> {
       const { consensusMs, servesMs } = await restart(cluster);
       sides[at]?.consensusMs.push(consensusMs);
       sides[at]?.servesMs.push(servesMs);
-      say(
+      report(
         `restart ${round} of ${restarts}, ${name}: could vote after ${Math.round(consensusMs)} ms, served after ${servesMs} ms`,
       );
     }

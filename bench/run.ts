@@ -8,7 +8,7 @@ import { optionLines, parseBench, separate, type Request } from "./options.ts";
 import { defaultPage, partBlock, readMeasured, targetsBlock, writePage } from "./page.ts";
 import { parts, type Part } from "./parts.ts";
 import { loadResult, saveResult } from "./results.ts";
-import { say, Stage, type Scene } from "./stage.ts";
+import { report, Stage, type Scene } from "./stage.ts";
 
 const root = join(import.meta.dirname, "..");
 const defaults = {
@@ -67,7 +67,7 @@ async function measure({ parts: asked, options }: Request, args: readonly string
   const wanted = parts.filter(({ name }) => asked.length === 0 || asked.includes(name) || brought.includes(name));
   const minutes = wanted.reduce((total, part) => total + minutesOf(part, options.quick), 0);
   const stage = new Stage(options);
-  say(`${wanted.map(({ name }) => name).join(", ")}: about ${Math.ceil(minutes)} minutes. Results go to ${options.out}`);
+  report(`${wanted.map(({ name }) => name).join(", ")}: about ${Math.ceil(minutes)} minutes. Results go to ${options.out}`);
   const interrupted = (): void => void stage.dispose().finally(() => process.exit(130));
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, interrupted);
   const failed: string[] = [];
@@ -101,7 +101,7 @@ async function attempted(stage: Stage, part: Part, args: readonly string[]): Pro
 async function measurePart(stage: Stage, part: Part, args: readonly string[]): Promise<void> {
   const { options } = stage;
   const machine = machineLine();
-  say(`\n${part.name}: ${part.about}; about ${minutesOf(part, options.quick)} minutes`);
+  report(`\n${part.name}: ${part.about}; about ${minutesOf(part, options.quick)} minutes`);
   const began = performance.now();
   const data = await part.measure(stage);
   const saved = {
@@ -116,7 +116,7 @@ async function measurePart(stage: Stage, part: Part, args: readonly string[]): P
   };
   const file = saveResult(options.out, saved);
   console.log(`\n## ${part.name}\n\n${partBlock(part.name, saved)}`);
-  say(`saved ${relative(".", file)}`);
+  report(`saved ${relative(".", file)}`);
 }
 
 process.exitCode = await main(process.argv.slice(2));

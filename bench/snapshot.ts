@@ -7,7 +7,7 @@ import { catchesUp } from "./catching-up.ts";
 import { fill } from "./fill.ts";
 import type { BenchCluster, Probe } from "./load.ts";
 import type { SnapshotData, Window } from "./results.ts";
-import { pause, say, type Stage } from "./stage.ts";
+import { pause, report, type Stage } from "./stage.ts";
 import { quantile } from "./statistics.ts";
 
 /** 1,500 writes a second through three members. */
@@ -33,18 +33,18 @@ export async function measureSnapshot(stage: Stage): Promise<SnapshotData> {
   try {
     const window = (from: number, to: number): Window => windowOf(probe, place, from, to);
     const healthy = await watched(ms, window);
-    say(`all members up: p99 ${healthy.p99.toFixed(1)} ms`);
+    report(`all members up: p99 ${healthy.p99.toFixed(1)} ms`);
     const left = (await cluster.facts(place))?.applied ?? 0;
     await cluster.signal(place, "SIGKILL");
     await untilCompacted(stage, cluster, left);
     const down = await watched(ms, window);
-    say(`one member down: p99 ${down.p99.toFixed(1)} ms`);
+    report(`one member down: p99 ${down.p99.toFixed(1)} ms`);
     const from = Date.now();
     cluster.start(place);
     const caughtUp = await catchesUp(cluster, place, lagMax, catchUpMaxMs);
     const during = window(from, Date.now());
     const back = caughtUp ? "is back" : "has NOT caught up";
-    say(`it ${back} after ${during.seconds.toFixed(1)} s: p99 ${during.p99.toFixed(1)} ms meanwhile`);
+    report(`it ${back} after ${during.seconds.toFixed(1)} s: p99 ${during.p99.toFixed(1)} ms meanwhile`);
     const first = (await cluster.facts(place))?.first ?? 0;
     if (caughtUp && first <= left) throw new Error(`the member took entry ${left + 1} from a log: no snapshot was sent`);
     return { rows, everyMs, healthy, down, during, caughtUp };
@@ -74,7 +74,7 @@ async function untilCompacted(stage: Stage, cluster: BenchCluster, left: number)
     await cluster.load({ inFlight: 256, total: behindEvents, warm: 0, keys: stage.options.rowsMost });
     const facts = await Promise.all(cluster.members.map((_, at) => cluster.facts(at)));
     const up = facts.filter((each) => each !== null);
-    say(`${chunk * behindEvents} entries behind; the logs begin at ${up.map(({ first }) => first).join(" and ")}`);
+    report(`${chunk * behindEvents} entries behind; the logs begin at ${up.map(({ first }) => first).join(" and ")}`);
     if (up.length > 0 && up.every(({ first }) => first > left + 1)) return;
   }
   throw new Error(`the log still reaches back to entry ${left}: no snapshot was needed`);

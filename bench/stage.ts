@@ -30,7 +30,7 @@ export interface SceneSide extends NamedCluster {
  */
 export type Scene = "small" | "deep" | "wide";
 
-export const say = (text: string): void => console.error(text);
+export const report = (text: string): void => console.error(text);
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** After the load of the deep scene: of both sides, and nothing is asked of them meanwhile. */
@@ -51,7 +51,7 @@ export class Stage {
   constructor(options: BenchOptions) {
     this.options = options;
     const missing = options.etcd ? etcdMissing() : [];
-    if (missing.length > 0) say(withoutEtcd(missing));
+    if (missing.length > 0) report(withoutEtcd(missing));
     this.#withEtcd = options.etcd && missing.length === 0;
     for (const { program } of options.builds)
       if (!existsSync(program)) throw new Error(`there is no ${program}: npm run build makes the default one`);
@@ -98,12 +98,12 @@ export class Stage {
     nodeArguments?: NodeArguments,
     signs = false,
   ): Promise<AetherCluster> {
-    say(`starting three members of ${program}`);
+    report(`starting three members of ${program}`);
     return this.watch(await startAether(program, nodeArguments, signs));
   }
 
   async #etcd(): Promise<BenchCluster> {
-    say("building etcd's load program and starting three members of etcd");
+    report("building etcd's load program and starting three members of etcd");
     mkdirSync(this.#folder, { recursive: true });
     return this.watch(await startEtcd(mkdtempSync(join(this.#folder, "etcd-"))));
   }

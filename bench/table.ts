@@ -210,7 +210,7 @@ export function cloudsTable({ delayMs, nodes, vendors }: CloudsData): string {
     seconds(together.acceptedMs),
     peer === null ? "" : `${peer.program}: ${seconds(peer.ms)}, ${peer.calls} calls`,
   ]);
-  const looks = vendors.flatMap(({ name, looks: all }) =>
+  const listings = vendors.flatMap(({ name, looks: all }) =>
     all.map(({ machines, calls, ms, addedMiB }) => [
       name,
       whole(machines),
@@ -222,7 +222,7 @@ export function cloudsTable({ delayMs, nodes, vendors }: CloudsData): string {
   const heads = ["vendor", "preflight's calls", `calls for ${nodes}`, "per machine", `${nodes} side by side`, "one alone"];
   return [
     markdown([[...heads, "in turn", "sum of all calls", "all accepted", "creates by its own command, in turn"], ...made]),
-    markdown([["vendor", "unchanged machines", "calls a look", "ms", "MiB more"], ...looks]),
+    markdown([["vendor", "unchanged machines", "calls a look", "ms", "MiB more"], ...listings]),
   ].join("\n\n");
 }
 

@@ -10,12 +10,12 @@ export type Measured = { readonly [P in keyof Results]?: Saved<Results[P]> | und
 type Outcome = Omit<TargetRow, "what" | "wanted">;
 
 const unmeasured: Outcome = { reached: "", verdict: "not measured" };
-const judged = (values: readonly number[], holds: (value: number) => boolean, text: string): Outcome =>
+const evaluate = (values: readonly number[], holds: (value: number) => boolean, text: string): Outcome =>
   values.length === 0 || values.some(Number.isNaN)
     ? unmeasured
     : { reached: text, verdict: values.every(holds) ? "reached" : "missed" };
 const ratios = (values: readonly number[], holds: (value: number) => boolean, unit = "×"): Outcome =>
-  judged(values, holds, values.map((value) => `${fixed(value, 2)}${unit}`).join(" / "));
+  evaluate(values, holds, values.map((value) => `${fixed(value, 2)}${unit}`).join(" / "));
 
 const loaded = [64, 256, 1_000];
 
@@ -71,7 +71,7 @@ const atMost = (most: number) => (value: number) => value <= most;
 const atLeast = (least: number) => (value: number) => value >= least;
 
 export const targetRows = (m: Measured): TargetRow[] =>
-  [...underLoad(m), ...inTrouble(m), ...overTime(m), ...ofBackups(m), ...ofClouds(m)].map(([what, wanted, outcome]) => ({
+  [...underLoad(m), ...failureRows(m), ...overTime(m), ...ofBackups(m), ...ofClouds(m)].map(([what, wanted, outcome]) => ({
     what,
     wanted,
     ...outcome,
@@ -91,7 +91,7 @@ function underLoad({ commits, reads }: Measured): Row[] {
   ];
 }
 
-function inTrouble({ failover, restart, memory }: Measured): Row[] {
+function failureRows({ failover, restart, memory }: Measured): Row[] {
   const mean = (values: readonly number[]): number => sum(values) / values.length;
   const back = restart?.data.sides;
   const behind = whole(restart?.data.events ?? 1_000_000);
@@ -148,7 +148,7 @@ function overTime({ growth, snapshot, replay, guards }: Measured): Row[] {
       "≤ 2× before",
       ratios(sent === undefined ? [] : [sent.during.p99 / Math.min(sent.healthy.p99, sent.down.p99)], bearable),
     ],
-    ["replay of events on one core", "≥ 300,000/s", judged([rate], atLeast(300_000), `${whole(rate)}/s`)],
+    ["replay of events on one core", "≥ 300,000/s", evaluate([rate], atLeast(300_000), `${whole(rate)}/s`)],
     ["guards of the design (below)", "all hold", held === undefined ? unmeasured : guarded(held)],
   ];
 }
@@ -169,7 +169,7 @@ function ofBackups({ backup, restore }: Measured): Row[] {
     [
       `incremental backup, ${whole(data?.changes ?? 100)} changed of ${rows}`,
       "≤ 250 ms",
-      judged(one(slowest), atMost(250), `${whole(slowest ?? Number.NaN)} ms`),
+      evaluate(one(slowest), atMost(250), `${whole(slowest ?? Number.NaN)} ms`),
     ],
     ["the same against a tenth of the rows", "within 20 %", ratios(one(grown), (value) => value <= 1.2)],
     [
@@ -196,13 +196,17 @@ function ofBackups({ backup, restore }: Measured): Row[] {
 function ofClouds({ clouds }: Measured): Row[] {
   const all = clouds?.data.vendors ?? [];
   const chains = all.map(({ together, alone }) => together.runningMs / alone.runningMs);
-  const looks = all.map(({ pageSize, looks: each }) =>
+  const listings = all.map(({ pageSize, looks: each }) =>
     highest(each.map(({ machines, calls }) => calls / Math.ceil(machines / pageSize))),
   );
   const names = all.map(({ name }) => name).join(", ");
   return [
     [`five machines in parallel, relative to one (${names})`, "≤ 1.25×: the slowest chain", ratios(chains, atMost(1.25))],
-    [`calls to list up to 1,000 machines, relative to one paged list (${names})`, "1×: one paged list", ratios(looks, atMost(1))],
+    [
+      `calls to list up to 1,000 machines, relative to one paged list (${names})`,
+      "1×: one paged list",
+      ratios(listings, atMost(1)),
+    ],
   ];
 }
 

@@ -95,14 +95,14 @@ function putProgram(o: DebianOptions, tree: string, platform: string): void {
 
 /** Completions and manual pages, as the command of this very version makes them, and the service. */
 function putShell(o: DebianOptions, tree: string): void {
-  const say = (...words: readonly string[]): string =>
+  const report = (...words: readonly string[]): string =>
     execFileSync(process.execPath, [join(o.root, "packages/cli/dist", words[0] ?? ""), ...words.slice(1)], { encoding: "utf8" });
-  const completion = (shell: string): string => say("aether.js", "completion", shell);
+  const completion = (shell: string): string => report("aether.js", "completion", shell);
   put(tree, "usr/share/bash-completion/completions/aether", completion("bash"));
   put(tree, "usr/share/zsh/vendor-completions/_aether", completion("zsh"));
   put(tree, "usr/share/fish/vendor_completions.d/aether.fish", completion("fish"));
   put(tree, "usr/share/man/man1/aether.1.gz", compress(commandPage(o.version)));
-  put(tree, "usr/share/man/man8/aetherd.8.gz", compress(daemonPage(o.version, say("aetherd.js", "--help"))));
+  put(tree, "usr/share/man/man8/aetherd.8.gz", compress(daemonPage(o.version, report("aetherd.js", "--help"))));
   put(tree, "usr/lib/systemd/system/aetherd.service", template("aetherd.service"));
   const agent = [`/${home}/bin/node`, ...agentNodeOptions, `/${home}/dist/aetherd.js`, "agent"] as const;
   put(tree, "usr/lib/systemd/system/aether-agent.service", agentUnitText(agent, systemFolder));

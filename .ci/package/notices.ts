@@ -34,7 +34,7 @@ export function thirdPartyNotices(intro: string, folders: readonly string[]): st
     ...notices.map(({ title, license }) => `  ${title.padEnd(width)}  ${license}`),
     ...notices.map((notice) => {
       const line = "=".repeat(80);
-      return `\n${line}\n${notice.title}\n${line}\n\n${textOf(notice, notices)}`;
+      return `\n${line}\n${notice.title}\n${line}\n\n${formatNotice(notice, notices)}`;
     }),
     "",
   ].join("\n");
@@ -61,7 +61,7 @@ function noticeOf(folder: string): Notice {
 }
 
 /** A project that publishes its compiled parts by themselves has the text in one of its packages. */
-function textOf({ title, texts, repository }: Notice, all: readonly Notice[]): string {
+function formatNotice({ title, texts, repository }: Notice, all: readonly Notice[]): string {
   if (texts.length > 0) return texts.join("\n\n");
   const sibling = all.find((other) => other.texts.length > 0 && repository !== "" && other.repository === repository);
   if (sibling === undefined) throw new Error(`${title} has no licence text`);

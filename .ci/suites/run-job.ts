@@ -57,10 +57,15 @@ export async function runJob(job: Job, stop: AbortSignal): Promise<JobResult> {
   if (stop.aborted || code !== 0) endLeftovers(mark);
   if (stop.aborted) return { seconds, log, parts: new Map() };
   const files = existsSync(report) ? (JSON.parse(readFileSync(report, "utf8")) as { testResults: FileReport[] }).testResults : [];
-  return { seconds, log, parts: judgeParts(job, code === 0, files, seconds) };
+  return { seconds, log, parts: evaluateParts(job, code === 0, files, seconds) };
 }
 
-export function judgeParts(job: Job, succeeded: boolean, files: readonly FileReport[], seconds: number): Map<string, PartResult> {
+export function evaluateParts(
+  job: Job,
+  succeeded: boolean,
+  files: readonly FileReport[],
+  seconds: number,
+): Map<string, PartResult> {
   // An unhandled error fails vitest and none of its files. Then none counts as passed.
   const isExplained = succeeded || files.some(({ status }) => status === "failed");
   const inTests = (file?: FileReport): number => (file === undefined ? 0 : (file.endTime - file.startTime) / 1_000);

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { makeJobs, type Job } from "./jobs.ts";
 import { formatSummary } from "./report.ts";
-import { judgeParts, type PartResult } from "./run-job.ts";
+import { evaluateParts, type PartResult } from "./run-job.ts";
 import { runSchedule } from "./schedule.ts";
 import { programsNeeded } from "./skips.ts";
 import type { Suite } from "./suite.ts";
@@ -137,7 +137,7 @@ describe("the verdict", () => {
       endTime: 1,
       assertionResults: [],
     }));
-    return [...judgeParts(job("", 1, { parts: ["a", "b"] }), succeeded, files, 1).values()].map(({ passed }) => passed);
+    return [...evaluateParts(job("", 1, { parts: ["a", "b"] }), succeeded, files, 1).values()].map(({ passed }) => passed);
   };
   const summarize = (mode: string, result?: Partial<PartResult>) =>
     formatSummary(

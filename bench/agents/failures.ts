@@ -2,7 +2,7 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { pause } from "../stage.ts";
 import { highest, lowest } from "../statistics.ts";
-import type { Box } from "./box.ts";
+import type { BenchHost } from "./bench-host.ts";
 import type { Detection, Move, Storm } from "./figures.ts";
 import type { Fleet } from "./fleet.ts";
 import { cpuUntil, inParallel } from "./meters.ts";
@@ -15,14 +15,14 @@ const detectionMsMax = 120_000;
 /** Kills agents now. The times are those of the log's entries, so the rows are read only once a second. */
 export async function detection(fleet: Fleet, until: Verdict): Promise<Detection> {
   const [killed, killedAt] = [fleet.kill(victims), Date.now()];
-  const seen = { suspected: new Map<Box, number>(), lost: new Map<Box, number>() };
-  while (killed.some((box) => !seen[until].has(box) && !seen.lost.has(box))) {
+  const seen = { suspected: new Map<BenchHost, number>(), lost: new Map<BenchHost, number>() };
+  while (killed.some((host) => !seen[until].has(host) && !seen.lost.has(host))) {
     if (Date.now() - killedAt > detectionMsMax)
       throw new Error(`only ${seen[until].size} of ${killed.length} killed agents were ${until}`);
     await pause(1_000);
-    await inParallel(killed, async (box) => {
-      const { row, at } = await fleet.rowOf(box);
-      if (row.contact === "suspected" || row.contact === "lost") seen[row.contact].set(box, at - killedAt);
+    await inParallel(killed, async (host) => {
+      const { row, at } = await fleet.rowOf(host);
+      if (row.contact === "suspected" || row.contact === "lost") seen[row.contact].set(host, at - killedAt);
     });
   }
   return { suspectedMs: [...seen.suspected.values()], lostMs: [...seen.lost.values()] };
@@ -31,20 +31,20 @@ export async function detection(fleet: Fleet, until: Verdict): Promise<Detection
 /** An ordinary change of leader: only its own agents lose their sessions. It stays dead. */
 export async function leaderDeath(fleet: Fleet, place: number): Promise<Move> {
   const [address, began] = [fleet.addresses[place]!, performance.now()];
-  const agents = fleet.boxes.filter(({ member }) => member === address).length;
+  const agents = fleet.hosts.filter(({ member }) => member === address).length;
   await fleet.cluster.signal(place, "SIGKILL");
   await fleet.confirmed(began, address);
   return {
     ofLeader: true,
     agents,
     confirmedMs: performance.now() - began,
-    leasesLapsed: fleet.boxes.filter((box) => box.lapsed(began)).length,
+    leasesLapsed: fleet.hosts.filter((host) => host.lapsed(began)).length,
   };
 }
 
 /** The leader stays dead. A process of its own writes all the while, so a busy load cannot falsify the commits' times. */
 export async function storm(fleet: Fleet): Promise<Storm> {
-  const { cluster, boxes } = fleet;
+  const { cluster, hosts } = fleet;
   const before = await fleet.leader();
   const survivors = cluster.pids.toSpliced(before.place, 1);
   const probe = await cluster.probe(50);
@@ -53,9 +53,9 @@ export async function storm(fleet: Fleet): Promise<Storm> {
   try {
     const [began, killedAt] = [performance.now(), Date.now()];
     const dying = [detection(fleet, "suspected"), cluster.signal(before.place, "SIGKILL")] as const;
-    for (const box of boxes) {
-      box.faults.length = 0;
-      box.cut();
+    for (const host of hosts) {
+      host.faults.length = 0;
+      host.cut();
     }
     const back = fleet.confirmed(began).then(
       () => performance.now() - began,
@@ -70,16 +70,16 @@ export async function storm(fleet: Fleet): Promise<Storm> {
     const writes = probe.samples.filter(({ asked }) => asked > killedAt + 100);
     const resumedAt = lowest(writes.map(({ acknowledged }) => acknowledged));
     let wronglySuspected = 0;
-    await inParallel(boxes, async (box) => {
-      if ((await fleet.rowOf(box)).row.contactIndex > before.applied) wronglySuspected += 1;
+    await inParallel(hosts, async (host) => {
+      if ((await fleet.rowOf(host)).row.contactIndex > before.applied) wronglySuspected += 1;
     });
     return {
       ...detected,
-      agents: boxes.length,
+      agents: hosts.length,
       dials: Object.fromEntries(
         [
           ...Map.groupBy(
-            boxes.flatMap(({ faults }) => faults),
+            hosts.flatMap(({ faults }) => faults),
             String,
           ),
         ].map(([why, all]) => [why, all.length]),
@@ -93,7 +93,7 @@ export async function storm(fleet: Fleet): Promise<Storm> {
       cpu,
       loadStallMs: delay.max / 1e6,
       wronglySuspected,
-      leasesLapsed: boxes.filter((box) => box.lapsed(began)).length,
+      leasesLapsed: hosts.filter((host) => host.lapsed(began)).length,
     };
   } finally {
     delay.disable();

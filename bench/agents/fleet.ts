@@ -14,7 +14,7 @@ import { joinTestAgent } from "@aether/node/internal/testing/test-agent";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { ask } from "../member-http.ts";
 import { pause } from "../stage.ts";
-import { Box, type Equipment } from "./box.ts";
+import { BenchHost, type Equipment } from "./bench-host.ts";
 import type { AgentsData } from "./figures.ts";
 import { inParallel, spentOn } from "./meters.ts";
 
@@ -26,7 +26,7 @@ export class Fleet {
   /** The members' ports for agents. */
   readonly addresses: readonly string[];
   /** Those that were not killed. */
-  readonly boxes: Box[] = [];
+  readonly hosts: BenchHost[] = [];
   readonly #operator: TlsMaterial;
   readonly #client: StreamClient;
   readonly #equip: Equip;
@@ -58,25 +58,25 @@ export class Fleet {
         const n = this.#named++;
         const identity = await joinTestAgent(this.addresses[n % this.addresses.length]!, text, `box-${n}`, key);
         if ("reason" in identity) throw new Error(`box-${n} did not join: ${identity.message}`);
-        this.boxes.push(new Box(identity, key, this.#equip(identity.name, identity, key)));
+        this.hosts.push(new BenchHost(identity, key, this.#equip(identity.name, identity, key)));
       }),
     );
-    await inParallel(this.boxes.slice(-count), (box) => box.start());
+    await inParallel(this.hosts.slice(-count), (host) => host.start());
     await this.confirmed(0);
     return { count, perSecond: (1_000 * count) / ms, cpuMs: cpuMs / count };
   }
 
   /** Waits until all have a session, elsewhere than at `dead`, and a lease for a heartbeat that they sent after `since`. */
   async confirmed(since: number, dead?: string): Promise<void> {
-    const holds = (box: Box): boolean => box.leaseUntil > since + leaseMs && box.member !== null && box.member !== dead;
-    for (const until = performance.now() + 60_000; !this.boxes.every(holds); await pause(200))
+    const holds = (host: BenchHost): boolean => host.leaseUntil > since + leaseMs && host.member !== null && host.member !== dead;
+    for (const until = performance.now() + 60_000; !this.hosts.every(holds); await pause(200))
       if (performance.now() > until) throw new Error("not all agents are confirmed within a minute");
   }
 
   /** Closes the sockets of the last ones without a word, as SIGKILL does. */
-  kill(count: number): readonly Box[] {
-    const killed = this.boxes.splice(-count);
-    for (const box of killed) box.stop();
+  kill(count: number): readonly BenchHost[] {
+    const killed = this.hosts.splice(-count);
+    for (const host of killed) host.stop();
     return killed;
   }
 
@@ -88,7 +88,7 @@ export class Fleet {
     });
   }
 
-  rowOf({ name }: Pick<Box, "name">): Promise<Stored<AgentRow>> {
+  rowOf({ name }: Pick<BenchHost, "name">): Promise<Stored<AgentRow>> {
     return new Promise((resolve, reject) => {
       this.#client.get(agents.name, name, (read) =>
         read.ok && read.stored !== null
@@ -110,7 +110,7 @@ export class Fleet {
   }
 
   stop(): void {
-    for (const box of this.boxes) box.stop();
+    for (const host of this.hosts) host.stop();
     this.#client.close();
   }
 }

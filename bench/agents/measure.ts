@@ -62,7 +62,7 @@ async function overSockets(
   const batches: AgentsData["joins"][] = [];
   const sizes = [...[100, 1_000].filter((each) => each < agents), agents];
   for (const size of sizes) {
-    batches.push(await step(`joins up to ${size}`, fleet.add(size - fleet.boxes.length)));
+    batches.push(await step(`joins up to ${size}`, fleet.add(size - fleet.hosts.length)));
     idle.push(await step(`${size} idle agents`, idleStep(fleet, window, sizes.slice(-2).includes(size))));
   }
   await fleet.add(2 * victims);
@@ -103,11 +103,11 @@ async function idleStep(fleet: Fleet, window: Window, alsoQuiet: boolean): Promi
   const cpuOfAll = (during: Window): Promise<number[]> => Promise.all(pids.map((pid) => cpuDuring(pid, during)));
   const quiet = { settleMs: 1.3 * relayMs, ms: 0.4 * window.ms };
   return {
-    agents: fleet.boxes.length,
+    agents: fleet.hosts.length,
     cpu: await cpuOfAll(window),
     quietCpu: alsoQuiet ? sum(await withoutHeartbeats(() => cpuOfAll(quiet))) : undefined,
     residentMiB: pids.map(residentMiB),
-    sessions: leaderFirst(fleet.addresses).map((address) => fleet.boxes.filter(({ member }) => member === address).length),
+    sessions: leaderFirst(fleet.addresses).map((address) => fleet.hosts.filter(({ member }) => member === address).length),
     entries: (await fleet.leader()).applied - applied,
   };
 }

@@ -2,7 +2,7 @@
 import { readOpenFilesMax } from "@aether/node/internal/base/process/usage";
 import { inspect } from "../inspector.ts";
 import { cpuMsOf, residentMiB } from "../process-costs.ts";
-import { pause, say } from "../stage.ts";
+import { pause, report } from "../stage.ts";
 import { quantile, sum } from "../statistics.ts";
 import type { Latency } from "./figures.ts";
 
@@ -64,9 +64,9 @@ export const latency = (ms: readonly number[]): Latency => ({ p50: quantile(ms, 
 
 /** Shows each figure at once, so that a later failure does not lose it. */
 export async function step<T>(what: string, work: Promise<T>): Promise<T> {
-  say(`  ${process.uptime().toFixed(0).padStart(4)} s  ${what}`);
+  report(`  ${process.uptime().toFixed(0).padStart(4)} s  ${what}`);
   const figures = await work;
-  say(
+  report(
     `          ${JSON.stringify(figures, (_, value: unknown) => (typeof value === "number" ? Number(value.toFixed(2)) : value))}`,
   );
   return figures;

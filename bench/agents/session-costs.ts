@@ -30,10 +30,10 @@ export async function memberCosts(
   const pid = cluster.members[place]!.pid!;
   const emptyKiB = await collectedKiB(pid, inspectorPort);
   const emptyCpu = await cpuDuring(pid, window);
-  const moved = fleet.boxes.slice(0, sessions);
-  const { ms, cpuMs } = await spentOn([pid], () => inParallel(moved, (box) => box.moveTo(address)));
+  const moved = fleet.hosts.slice(0, sessions);
+  const { ms, cpuMs } = await spentOn([pid], () => inParallel(moved, (host) => host.moveTo(address)));
   const cpu = (await cpuDuring(pid, window)) - emptyCpu;
-  const there = fleet.boxes.filter(({ member }) => member === address).length;
+  const there = fleet.hosts.filter(({ member }) => member === address).length;
   if (Math.abs(there - sessions) > 0.01 * sessions) throw new Error(`the follower has ${there} sessions instead of ${sessions}`);
   const sessionKiB = ((await collectedKiB(pid, inspectorPort)) - emptyKiB) / sessions;
   return { handshakesPerSecond: (1_000 * sessions) / ms, handshakeCpuMs: cpuMs / sessions, sessionKiB, cpu };

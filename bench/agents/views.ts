@@ -21,13 +21,13 @@ export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Pr
   const label = `pace-${perSecond}`;
   const changes: Change[] = [];
   const refusals: Error[] = [];
-  const targets = fleet.boxes.map((box) => {
+  const targets = fleet.hosts.map((host) => {
     const awaited: Change[] = [];
     // One view may bring several changes.
-    box.onLabels = (labels) => {
+    host.onLabels = (labels) => {
       while ((awaited[0]?.n ?? Infinity) <= Number(labels[label])) awaited.shift()!.viewed = performance.now();
     };
-    return { name: box.name, awaited };
+    return { name: host.name, awaited };
   });
   const answers: Promise<unknown>[] = [];
   const began = performance.now();

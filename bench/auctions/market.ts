@@ -48,7 +48,7 @@ export class Market {
 
   /** Waits a few seconds at most until the receipts have ebbed. */
   async settle(): Promise<void> {
-    for (let [looks, before] = [0, -Infinity]; looks < 20; looks++) {
+    for (let [polls, before] = [0, -Infinity]; polls < 20; polls++) {
       const { applied } = await this.fleet.leader();
       if (applied - before < 20) return;
       before = applied;

@@ -27,12 +27,12 @@ async function measureOn(market: Market, { agents, quick }: BenchOptions): Promi
   const upTo = (sizes: readonly number[], last: number): number[] => [...sizes.filter((size) => size < last), last];
   const steps: FleetStep[] = [];
   for (const size of upTo([3, 100, 1_000], agents)) {
-    while (fleet.boxes.length < size && performance.now() < growUntil)
-      await step(`joins up to ${size}`, fleet.add(Math.min(joinsAtOnce, size - fleet.boxes.length)));
-    if (fleet.boxes.length !== steps.at(-1)?.nodes) steps.push(await fleetStep(market, quick, steps.length === 0));
+    while (fleet.hosts.length < size && performance.now() < growUntil)
+      await step(`joins up to ${size}`, fleet.add(Math.min(joinsAtOnce, size - fleet.hosts.length)));
+    if (fleet.hosts.length !== steps.at(-1)?.nodes) steps.push(await fleetStep(market, quick, steps.length === 0));
   }
   const bidders: BiddersStep[] = [];
-  for (const asked of upTo([16, 64, 256, 1_024, 2_048], fleet.boxes.length))
+  for (const asked of upTo([16, 64, 256, 1_024, 2_048], fleet.hosts.length))
     bidders.push(await step(`${asked} bidders`, withBidders(market, asked, quick ? 3 : 7)));
   return {
     steps,
@@ -46,7 +46,7 @@ async function measureOn(market: Market, { agents, quick }: BenchOptions): Promi
 }
 
 async function fleetStep(market: Market, quick: boolean, isFirst: boolean): Promise<FleetStep> {
-  const nodes = market.fleet.boxes.length;
+  const nodes = market.fleet.hosts.length;
   const count = Math.min(quick ? 1_000 : 4_000, burstPerNodeMax * nodes);
   const bursts: Burst[] = [];
   const probe = await market.fleet.cluster.probe(50);

@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { say, type Stage } from "../stage.ts";
+import { report, type Stage } from "../stage.ts";
 import type { ArchiveFigures, Phases } from "./tables.ts";
 
 const dist = join(import.meta.dirname, "../../packages/cli/dist");
@@ -48,7 +48,7 @@ export async function measureArchive({ options: { quick } }: Stage): Promise<Arc
     writeData(join(folder, "data"), fileMiB);
     const figures: ArchiveFigures = { dataMiB: files * fileMiB, ours: [], byHand: [] };
     for (let round = 1; round <= rounds; round++) {
-      say(`round ${round} of ${rounds}`);
+      report(`round ${round} of ${rounds}`);
       figures.byHand.push(await run(byHand));
       figures.ours.push(await run(ours));
     }

@@ -83,7 +83,7 @@ export async function measurePulls(
         ms,
         cpuMs,
         elections: (await fleet.leader()).term - before.term,
-        leasesLapsed: fleet.boxes.filter((box) => box.lapsed(began)).length,
+        leasesLapsed: fleet.hosts.filter((host) => host.lapsed(began)).length,
         failures: counts.failures,
         commitMs: { p50: quantile(commits, 0.5), slowest: highest(commits) },
       };
@@ -128,7 +128,7 @@ const equipWithPull =
       host: new DisklessHost({ node, clock, signal, version, access, root: "/nonexistent", program: ["false"] }),
       onChange: () =>
         fleet()
-          .boxes.find(({ name }) => name === node)
+          .hosts.find(({ name }) => name === node)
           ?.report(),
     });
     return { work: { obey: (orders) => pull.obey(orders), observe: () => ({ running: [], states: pull.states }) } };

@@ -5,7 +5,7 @@ import type { HistoryAnswer } from "@aether/cli/internal/base/context/api";
 import { Load, readAnswer, send } from "@aether/cli/internal/delivery/deploy/testing/load";
 import { hostOf, type Entrance, type Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import { sideHeader } from "@aether/core/internal/delivery/application/traffic-plan";
-import { pause, say } from "../stage.ts";
+import { pause, report } from "../stage.ts";
 import { splitPercent, type Releases, type Share } from "./tables.ts";
 
 const agent = new Agent({ keepAlive: true, timeout: 30_000 });
@@ -25,7 +25,7 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
   const [switchMs, confirmedMs] = [new Array<number>(), new Array<number>()];
   try {
     for (let version = 1; version <= count; version++) {
-      if (version % 10 === 1) say(`release ${version}`);
+      if (version % 10 === 1) report(`release ${version}`);
       const id = await deploy(version);
       await site.reaches(id, "waiting");
       // The first answers of a new process are slow, which is not the switch's doing.
@@ -44,7 +44,7 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
     await load.end();
   }
   const lost = load.exchanges.filter((each) => each.lost !== undefined);
-  for (const each of lost.slice(0, 10)) say(`lost: ${JSON.stringify(each)}`);
+  for (const each of lost.slice(0, 10)) report(`lost: ${JSON.stringify(each)}`);
   return { switchMs, confirmedMs, requests: load.exchanges.length, lost: lost.length };
 }
 
@@ -61,7 +61,7 @@ export async function measureShares(site: Site, requests: number): Promise<reado
   await site.reaches(id, "observing");
   const shares = [];
   for (const entrance of site.entrances.slice(0, 2)) {
-    say(`split: ${entrance.proxy}`);
+    report(`split: ${entrance.proxy}`);
     let [asked, candidate] = [0, 0];
     const client = async (): Promise<void> => {
       while (asked++ < requests) if ((await versionAt(entrance, "split")) === 2) candidate++;

@@ -10,7 +10,7 @@ import { processOf } from "@aether/node/internal/agent/workloads/runtime/process
 import { namesIn, textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import type { BenchOptions } from "../options.ts";
 import { cpuMsOf } from "../process-costs.ts";
-import { say } from "../stage.ts";
+import { report } from "../stage.ts";
 import { sum } from "../statistics.ts";
 import type { Comparison, Round } from "./tables.ts";
 
@@ -56,7 +56,7 @@ async function compare(site: Site, service: string, { rounds, seconds }: BenchOp
     ] as const;
     for (const side of sides) await wrk(side, service, 1);
     for (let round = 1; round <= rounds; round++) {
-      say(`wrk to ${service}, round ${round}`);
+      report(`wrk to ${service}, round ${round}`);
       for (const side of round % 2 === 0 ? sides : sides.toReversed()) side.rounds.push(await wrk(side, service, seconds));
     }
     return { entrance: sides[0].rounds, alone: sides[1].rounds };

@@ -181,8 +181,8 @@ function clusterOf(
     probe: (everyMs) => runProbe(binary, [...endpoints, ...secure], everyMs),
     leader: () =>
       placeOf(members.length, async (place) => {
-        const said = await status(place);
-        return said?.leader !== undefined && said.leader === said.header.member_id;
+        const reply = await status(place);
+        return reply?.leader !== undefined && reply.leader === reply.header.member_id;
       }),
     ping: (place, agent) => ping(member(place).client, pem, "/version", agent),
     listAll: (place) => readRange(member(place), files),

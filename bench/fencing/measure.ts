@@ -13,7 +13,7 @@ import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/internal/chaos/workloads/local-cluster";
 import { checkWrites, parseWrites, writeOnce } from "@aether/sim/internal/chaos/workloads/writes";
 import { inParallel } from "../agents/meters.ts";
-import { pause, say, type Stage } from "../stage.ts";
+import { pause, report, type Stage } from "../stage.ts";
 import type { Death, FencingData } from "./figures.ts";
 
 /** `apartMs`: between the deaths in two pools, so that their starts do not compete for this computer. */
@@ -26,10 +26,10 @@ const sizes = [
 export async function measureFencing(stage: Stage): Promise<FencingData> {
   const deaths: Death[] = [];
   for (const size of stage.options.quick ? [{ workloads: 500, pools: 1, apartMs: 0 }] : sizes) {
-    say(`${2 * size.pools} deaths; workloads on each node: ${size.workloads}`);
+    report(`${2 * size.pools} deaths; workloads on each node: ${size.workloads}`);
     const cluster = stage.watch(new LocalCluster());
     const measured = deathsIn(cluster, size).catch((error: unknown) => {
-      say(`logs: ${cluster.keepLogs()}`);
+      report(`logs: ${cluster.keepLogs()}`);
       throw error;
     });
     deaths.push(...(await measured));

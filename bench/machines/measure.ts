@@ -24,7 +24,7 @@ approval = "automatic"
 `;
 /** As many as `inParallel` takes. */
 const inFlight = 64;
-const boxMs = 120_000;
+const hostMs = 120_000;
 
 type Ask = <T>(method: string, path: string, body?: unknown) => Promise<T>;
 
@@ -53,9 +53,9 @@ export async function enrollMachines(cluster: AetherCluster, machines: number): 
   await inParallel(
     Array.from({ length: machines }, (_, at) => at + 1),
     async (n) => {
-      const [box, addresses] = [{ facts: anInventory(n) }, [members[n % members.length]!]];
-      planMs.push(await install(box, addresses, token));
-      await report(box, addresses);
+      const [host, addresses] = [{ facts: anInventory(n) }, [members[n % members.length]!]];
+      planMs.push(await install(host, addresses, token));
+      await report(host, addresses);
     },
   );
   const seconds = (performance.now() - began) / 1_000;
@@ -87,26 +87,26 @@ async function declareFleet(harness: ClusterHarness, ask: Ask, uses: number): Pr
 }
 
 /** Gives the time from the sending of its facts until it had its plan. */
-async function install(box: FakeBox, addresses: readonly string[], token: string): Promise<number> {
+async function install(host: FakeBox, addresses: readonly string[], token: string): Promise<number> {
   let [sent, planned] = [0, 0];
-  const last = await bootFakeInstaller(box, {
+  const last = await bootFakeInstaller(host, {
     addresses,
     token,
-    signal: AbortSignal.timeout(boxMs),
+    signal: AbortSignal.timeout(hostMs),
     onCall: (name, tookMs, answer) => {
       if (name === "facts") sent ||= performance.now() - tookMs;
       if ("plan" in answer) planned ||= performance.now();
     },
   });
-  if (box.system === undefined) throw new Error(`${box.facts.identity.serial} was not installed: ${JSON.stringify(last)}`);
+  if (host.system === undefined) throw new Error(`${host.facts.identity.serial} was not installed: ${JSON.stringify(last)}`);
   return planned - sent;
 }
 
 /** Its agent runs until its receipt is recorded. What a session costs after that is in the part `agents`. */
-async function report(box: FakeBox, addresses: readonly string[]): Promise<void> {
-  const [recorded, dial] = [Promise.withResolvers<void>(), makeDial(box.system?.key ?? "")];
-  const timer = setTimeout(() => recorded.reject(new Error(`${box.facts.identity.serial} got no receipt through`)), boxMs);
-  const agent = bootFakeSystem(box, addresses, undefined, {
+async function report(host: FakeBox, addresses: readonly string[]): Promise<void> {
+  const [recorded, dial] = [Promise.withResolvers<void>(), makeDial(host.system?.key ?? "")];
+  const timer = setTimeout(() => recorded.reject(new Error(`${host.facts.identity.serial} got no receipt through`)), hostMs);
+  const agent = bootFakeSystem(host, addresses, undefined, {
     random: () => 0,
     dial: (address, identity, events) =>
       dial(address, identity, {

@@ -113,9 +113,9 @@ export class ByHand {
     this.#children.add(child.once("exit", () => this.#children.delete(child)));
     let output = "";
     child.stdout.on("data", (bytes: Buffer) => (output = (output + bytes.toString()).slice(-4_096)));
-    const until = async <T>(look: () => Promise<T | false>): Promise<T> => {
+    const until = async <T>(poll: () => Promise<T | false>): Promise<T> => {
       for (; this.#children.has(child); await sleep(10)) {
-        const found = await look();
+        const found = await poll();
         if (found !== false) return found;
       }
       throw new Error(`QEMU has ended: ${output}`);

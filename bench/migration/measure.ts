@@ -7,7 +7,7 @@ import { leaderOf, runPath } from "@aether/node/internal/agent/workloads/runtime
 import { runTool } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { residentMiB } from "../process-costs.ts";
-import { say, type Stage } from "../stage.ts";
+import { report, type Stage } from "../stage.ts";
 import { ByHand, type Original } from "./by-hand.ts";
 import type { MigrationData, Move } from "./tables.ts";
 
@@ -43,7 +43,7 @@ export async function measureMigration(stage: Stage): Promise<MigrationData> {
   const twin = await site.bootTwin(command);
   const [ours, byHand]: [Move[], Move[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
-    say(`round ${round + 1} of ${rounds}`);
+    report(`round ${round + 1} of ${rounds}`);
     const steps = [async () => ours.push(await site.migrate()), async () => byHand.push(await twin.migrate(pauseMs))];
     for (const step of round % 2 === 0 ? steps : steps.toReversed()) await runTool("sync", ["-f", recipe]).then(step);
   }

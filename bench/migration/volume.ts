@@ -6,7 +6,7 @@ import type { MoveShown } from "@aether/core/internal/maintenance/volume-migrati
 import { makeSshKey, pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
 import { runTool } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { residentMiB } from "../process-costs.ts";
-import { say, type Stage } from "../stage.ts";
+import { report, type Stage } from "../stage.ts";
 import type { VolumeCopy, VolumeMigrationData } from "./volume-tables.ts";
 
 const cluster = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n';
@@ -34,7 +34,7 @@ export async function measureVolumeMigration(stage: Stage): Promise<VolumeMigrat
   await fill(site.folder, dataMiB - dataMiB / 8, "b");
   const [ours, rsyncMs]: [VolumeCopy[], number[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
-    say(`round ${round + 1} of ${rounds}`);
+    report(`round ${round + 1} of ${rounds}`);
     const steps = [async () => ours.push(await site.migrate()), async () => rsyncMs.push(await site.rsync())];
     for (const step of round % 2 === 0 ? steps : steps.toReversed()) await runTool("sync", ["-f", site.folder]).then(step);
   }

@@ -11,7 +11,7 @@ import { sendSignal } from "@aether/node/internal/agent/workloads/runtime/proces
 import { digShort, freePorts, startServer } from "@aether/node/internal/delivery/dns/testing/servers";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { LocalCluster, patienceMs } from "@aether/sim/internal/chaos/workloads/local-cluster";
-import { pause, say, type Stage } from "../stage.ts";
+import { pause, report, type Stage } from "../stage.ts";
 import { quantile } from "../statistics.ts";
 import type { Load, NamesData } from "./figures.ts";
 
@@ -72,7 +72,7 @@ async function compare(folder: string, ours: string, quick: boolean): Promise<Na
     await load(ours, queries, ["-l", "1"]);
     for (let round = 1; round <= (quick ? 1 : 3); round++)
       for (const { name, server, flat, paced } of sides) {
-        say(`round ${round}: ${name}`);
+        report(`round ${round}: ${name}`);
         flat.push(await load(server, queries, ["-l", quick ? "1" : "3"]));
         paced.push(await load(server, queries, ["-l", quick ? "1" : "3", "-Q", String(pace)]));
       }
@@ -130,7 +130,7 @@ async function measureDeaths(cluster: LocalCluster, client: Resolver, quick: boo
     return Math.round(performance.now() - diedAt);
   };
   const deaths = { instance: [] as number[], node: [] as number[] };
-  say("deaths");
+  report("deaths");
   for (let n = 0; n < (quick ? 2 : 10); n++) deaths.instance.push(await timed(200, () => sendSignal(pid(), "SIGKILL")));
   for (let n = 0; n < (quick ? 1 : 4); n++) {
     // A stopped agent is silent, like a machine without power. The deaths fall on different parts of the leader's round.

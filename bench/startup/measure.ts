@@ -8,7 +8,7 @@ import { agentNodeOptions } from "@aether/node/internal/base/process/node-option
 import { bootGuest, guestObstacle, type Guest } from "@aether/node/internal/testing/guest/guest";
 import { buildExampleImage } from "@aether/node/internal/testing/image-registry";
 import { step } from "../agents/meters.ts";
-import { say, type Stage } from "../stage.ts";
+import { report, type Stage } from "../stage.ts";
 import type { StartTimes, StartupData } from "./figures.ts";
 import { realAgent } from "./real-agent.ts";
 
@@ -43,7 +43,7 @@ async function timesOf(kind: string, output: Promise<string>): Promise<StartTime
       output.then((text) => JSON.parse(text.trim().split("\n").at(-1)!) as StartTimes),
     );
   } catch (error) {
-    say(String(error));
+    report(String(error));
     return "the run failed";
   }
 }

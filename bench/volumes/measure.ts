@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { Operator } from "@aether/cli/internal/testing/operator";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { eventually } from "@aether/node/internal/testing/cluster-harness";
-import { say, type Stage } from "../stage.ts";
+import { report, type Stage } from "../stage.ts";
 import type { VolumesData } from "./tables.ts";
 
 const [MiB, fileMiB] = [2 ** 20, 16];
@@ -34,7 +34,7 @@ export async function measureVolumes(stage: Stage): Promise<VolumesData> {
   const restic = (await site.shell("restic version")).split(" ", 2).join(" ");
   const data: VolumesData = { bytes, restic, backup: { ours: [], byHand: [] }, restore: { ours: [], byHand: [] } };
   for (let round = 0; round < rounds; round++) {
-    say(`round ${round + 1} of ${rounds}`);
+    report(`round ${round + 1} of ${rounds}`);
     await site.emptyRepositories();
     const sides = round % 2 === 0 ? (["ours", "byHand"] as const) : (["byHand", "ours"] as const);
     const commands = {

@@ -191,7 +191,7 @@ class Simulation {
   #pollInvariants(): void {
     const { cluster } = this;
     cluster.observe(() => checkDurableState(cluster));
-    cluster.observe(() => cluster.checkOwed());
+    cluster.observe(() => cluster.checkLiveness());
     cluster.world.after(pollMs(cluster.plan), null, "looks", () => this.#pollInvariants());
   }
 

@@ -117,26 +117,26 @@ function planOfRole(
     throw refuse(`profile ${name} asks for a second factor, which is not done here; ${exportHint(name)}`);
   }
   const seconds = Number(section["duration_seconds"] ?? "0");
-  const wish: RoleRequest = {
+  const request: RoleRequest = {
     role,
     session: section["role_session_name"] ?? "aether",
     externalId: section["external_id"] ?? null,
     seconds: Number.isSafeInteger(seconds) && seconds > 0 ? seconds : null,
   };
   const { web_identity_token_file: tokenFile, source_profile: sourceProfile, credential_source: sourceKind } = section;
-  if (tokenFile !== undefined) return { kind: "web", wish, tokenFile };
+  if (tokenFile !== undefined) return { kind: "web", wish: request, tokenFile };
   if (sourceProfile !== undefined) {
     if (chain.includes(name)) throw refuse(`the profiles ${[...chain, name].join(" -> ")} lead in a circle`);
     const source = planOfProfile(sections, sourceProfile, [...chain, name]);
     if (source === null)
       throw refuse(`profile ${sourceProfile}, from which profile ${name} has its role, says nothing of credentials`);
-    return { kind: "role", wish, source };
+    return { kind: "role", wish: request, source };
   }
   switch (sourceKind) {
     case "Ec2InstanceMetadata":
-      return { kind: "role", wish, source: { kind: "instance" } };
+      return { kind: "role", wish: request, source: { kind: "instance" } };
     case "EcsContainer":
-      return { kind: "role", wish, source: { kind: "container" } };
+      return { kind: "role", wish: request, source: { kind: "container" } };
     default:
       throw refuse(`profile ${name} has a role and neither source_profile nor a known credential_source`);
   }

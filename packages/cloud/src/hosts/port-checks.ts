@@ -46,7 +46,7 @@ export function dialFromHere(address: string, word: string | null): Promise<stri
   const socket = connect({ host, port, timeout: dialS * 1000 });
   return new Promise<string | null>((resolve) => {
     socket.once("connect", () => word === null && resolve(null));
-    socket.once("data", (said) => resolve(said.toString().trim() === word ? null : stranger));
+    socket.once("data", (answer) => resolve(answer.toString().trim() === word ? null : stranger));
     socket.once("end", () => resolve(stranger));
     socket.once("timeout", () => resolve(silent));
     socket.on("error", (error) => resolve(errnoOf(error) ?? error.message));
@@ -67,11 +67,11 @@ export async function dialFrom(logins: Logins, from: Host, listeners: readonly L
   });
   const printed = plainLines(await logins.run(from, "try the ports", `${lines.join("\n")}\nwait`));
   return listeners.map((_, at) => {
-    const said =
+    const answer =
       printed
         .find((line) => line.startsWith(`${at}: `))
         ?.split(": ")
         .at(-1) ?? silent;
-    return said === "ok" ? null : said === "other" ? stranger : said;
+    return answer === "ok" ? null : answer === "other" ? stranger : answer;
   });
 }

@@ -28,15 +28,15 @@ export function memberRolesIn(configuration: unknown): MemberRoles {
  * cluster has them. So a file that has not changed changes nothing, whichever release made the cluster.
  */
 export function withMemberRoles(wanted: unknown, inForce: unknown): unknown {
-  const { members: said = {}, ...others } = (wanted ?? {}) as NonNullable<Stored>;
+  const { members: stated = {}, ...others } = (wanted ?? {}) as NonNullable<Stored>;
   const isNew = inForce === undefined;
   const before = (inForce ?? {}) as NonNullable<Stored>;
   const kept = isNew ? { agents: true, entrances: true } : (before.members ?? {});
   // Where `[local] member_agents` is the only key for agents, it stays so: taking it out of the file turns them off.
   const ofOlderKey = isNew || kept.agents === undefined ? undefined : true;
   const filled = {
-    agents: said.agents ?? (hasOlderKey(others) ? ofOlderKey : kept.agents),
-    entrances: said.entrances ?? kept.entrances,
+    agents: stated.agents ?? (hasOlderKey(others) ? ofOlderKey : kept.agents),
+    entrances: stated.entrances ?? kept.entrances,
   };
   const members = Object.entries(filled).filter(([key, value]) => value !== undefined && (value || key in kept));
   return members.length === 0 ? others : { ...others, members: Object.fromEntries(members) };

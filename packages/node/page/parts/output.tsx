@@ -58,13 +58,13 @@ function follow(
   onEnd: (problem: Problem) => void,
 ): () => void {
   const socket = openSocket(apiPaths.access.logs(workload));
-  const [decoder, owed] = [new TextDecoder(), new Map<number, number>()];
+  const [decoder, credits] = [new TextDecoder(), new Map<number, number>()];
   const send = (frame: object): void => (socket.readyState === socket.OPEN ? socket.send(JSON.stringify(frame)) : undefined);
   let [text, isOver, timer] = ["", false, 0];
   const draw = (): void => {
     onText(text);
-    for (const [channel, bytes] of owed) send({ t: "credit", channel, bytes });
-    owed.clear();
+    for (const [channel, bytes] of credits) send({ t: "credit", channel, bytes });
+    credits.clear();
     [text, timer] = ["", 0];
   };
   const end = (problem: Problem | null): void => {
@@ -84,7 +84,7 @@ function follow(
     }
     const bytes = new Uint8Array(data);
     text += decoder.decode(bytes.subarray(1), { stream: true });
-    if (bytes.length > 1) owed.set(bytes[0]!, (owed.get(bytes[0]!) ?? 0) + bytes.length - 1);
+    if (bytes.length > 1) credits.set(bytes[0]!, (credits.get(bytes[0]!) ?? 0) + bytes.length - 1);
     timer ||= window.setTimeout(draw, drawMs);
   });
   return () => {

@@ -47,7 +47,7 @@ const nameless =
   /^(Backup|Cluster|Upgrade|Rotation|Generation|Restore|Member|Checkpoint|Feature|LogTime|Access|ArtifactRoot|Targets|Dashboard)/;
 
 /** What follows the name. The key is an event's type or, for members and agents, the type without its subject: `Lost` serves both. */
-const sayings: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
+const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   LeaderElected: () => ["was elected leader", "busy"],
   Suspected: () => ["has stopped answering", "warn"],
   Lost: () => ["is lost", "bad"],
@@ -115,11 +115,12 @@ export function describeEvent(event: LogEvent): Sentence {
   const start = /^.+?(?=(?:[A-Z][a-z]+ed|Set|Forgotten|Begun|Seen|Ready)(?![a-z]))/.exec(type)?.[0] ?? "";
   const [pattern, before, noun] = subjects.find(([each]) => each.test(type)) ?? [start, sentenceCase(wordsOf(start)), ""];
   const rest = type.replace(pattern, "");
-  const saying = sayings[type] ?? (before === "Member" || before === "Node" ? sayings[rest] : undefined);
+  const phraseBuilder = phraseBuilders[type] ?? (before === "Member" || before === "Node" ? phraseBuilders[rest] : undefined);
   // A large event comes without its fields. A saying that takes the event as a parameter (`length` > 0) cannot be used then.
   const isBare = Object.keys(event).every((key) => ["type", "v", "id"].includes(key));
-  const said = saying === undefined || (isBare && saying.length > 0) ? spelledOut(rest, event) : saying(event);
-  const [after, tone] = typeof said === "string" ? [said, "idle" as const] : said;
+  const phrase =
+    phraseBuilder === undefined || (isBare && phraseBuilder.length > 0) ? spelledOut(rest, event) : phraseBuilder(event);
+  const [after, tone] = typeof phrase === "string" ? [phrase, "idle" as const] : phrase;
   if (noun === "" && nameless.test(type)) return { before, name: "", after, thing: null, tone };
   const subject: string = (type === "LeaderElected" ? event["node"] : null) ?? id;
   // A placement is named as its instance, without its random end. A digest is cut to 12 digits.

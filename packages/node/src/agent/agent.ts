@@ -293,8 +293,8 @@ export class Agent {
     this.#p.work?.obey(this.orders);
   }
 
-  #learn(news: Partial<Knowledge>): void {
-    this.#told = { ...this.#told, ...news };
+  #learn(update: Partial<Knowledge>): void {
+    this.#told = { ...this.#told, ...update };
     if (this.#savingSince === null) void this.#save();
   }
 

@@ -170,8 +170,8 @@ export class NodeWork implements Work {
       copied: async (id) => this.#replicator?.idle(id),
       fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
-      refusalOf: async (assignment) =>
-        (await this.#risks.refusalOf(assignment, (need) => this.#needs.lackOf(need))) ?? this.#pressure.refusalOf(assignment),
+      findRefusal: async (assignment) =>
+        (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ?? this.#pressure.findRefusal(assignment),
       evictSquatters: (template) => evictSquatters(template, this.#supervisor, runtimes.launcher),
     });
     this.#deadman = new Deadman({

@@ -82,7 +82,7 @@ async function supervise(
     trial.contact ?? { heardAt: clock.now(), hasReported: false, needsLease: true },
   );
   const ask = () => Promise.race([askAgent(dataDir, { t: "status" }), sleep(askMs, null)]);
-  const judge = { look: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
+  const monitor = { look: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
   const commandLine = await programs.commandLineOf(trial.id);
-  return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, judge }, selection, trial);
+  return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, judge: monitor }, selection, trial);
 }

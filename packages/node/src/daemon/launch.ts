@@ -116,8 +116,8 @@ async function supervise(
   const http = makePeerHttp(clientTls(loaded.tls, { clusterId: cluster.id }), (to) => (to === address ? to : dialAt(to)));
   const stop = new AbortController();
   process.on("SIGTERM", () => stop.abort()).on("SIGINT", () => stop.abort());
-  const judge = new TrialMonitor(http, cluster.id, address, () => performance.now());
-  await runTrial({ dataDir, folder, args: process.argv.slice(2), judge, log, stopped: stop.signal }, selection, trial);
+  const monitor = new TrialMonitor(http, cluster.id, address, () => performance.now());
+  await runTrial({ dataDir, folder, args: process.argv.slice(2), judge: monitor, log, stopped: stop.signal }, selection, trial);
   http.close();
   return stop.signal.aborted ? { code: exitCodes.done, errors: [] } : null;
 }

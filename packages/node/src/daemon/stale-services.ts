@@ -55,7 +55,7 @@ export function isServedStale({ route, url }: Call): boolean {
 export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>[] {
   const stale: readonly Handler<StaleServices>[] = [
     ...provide(declaredHandlers(allRoutes), ({ reads }: StaleServices) => reads),
-    ...provide(verdictHandlers, ({ reads, sight }: StaleServices) => ({ store: reads.store, sight })),
+    ...provide(verdictHandlers, ({ reads, sight: observer }: StaleServices) => ({ store: reads.store, sight: observer })),
     ...provide(accessHandlers(), ({ access }: StaleServices) => access),
   ];
   const byRoute = new Map(stale.map((handler) => [handler.route, handler]));
@@ -77,7 +77,7 @@ export function startStaleServices(
   store: EventStore,
   member: number,
   last: number,
-  sight: PeerObserver,
+  observer: PeerObserver,
 ): StaleServices {
   const { cluster, node, dataDir } = d.configuration;
   // There is no leader to forward to, so every command is refused.
@@ -102,7 +102,7 @@ export function startStaleServices(
   return {
     reads: { node: node.name, store, gateway, registry, cluster, clock: d.clock.now },
     access,
-    sight,
+    sight: observer,
     stop: async () => {
       access.stop();
       (await port)?.();

@@ -20,7 +20,7 @@ const quietTries = 4;
 
 async function run(settings: Settings): Promise<void> {
   const screen = openConsole(box.root);
-  const say = (text: string): void => {
+  const report = (text: string): void => {
     const name = `machine ${cluster.machine}`;
     screen.say(cluster.machine === null || text.startsWith(`${name} `) ? text : `${name}: ${text}`);
   };
@@ -40,16 +40,16 @@ async function run(settings: Settings): Promise<void> {
       boot: factAt(box.root, "proc/sys/kernel/random/boot_id"),
     }),
     async onRetry({ message }, tries) {
-      if (tries >= quietTries) say(`waiting: ${message} (${linksText()})`);
+      if (tries >= quietTries) report(`waiting: ${message} (${linksText()})`);
       await keepNetwork();
     },
     sleep,
   });
-  if (origin.esp !== null) say("started from the installer's copy on the disk");
-  say(`calling the cluster at ${addresses.join(", ")}`);
+  if (origin.esp !== null) report("started from the installer's copy on the disk");
+  report(`calling the cluster at ${addresses.join(", ")}`);
   const inspect = async () => {
-    say(`inspecting the hardware (${linksText()})`);
-    await neighbours.settled((seconds) => say(`listening for the switches' LLDP, at most ${seconds} s`));
+    report(`inspecting the hardware (${linksText()})`);
+    await neighbours.settled((seconds) => report(`listening for the switches' LLDP, at most ${seconds} s`));
     const facts = await inspectHardware(box.root);
     return { ...facts, nics: neighbours.added(facts.nics) };
   };
@@ -57,7 +57,7 @@ async function run(settings: Settings): Promise<void> {
   await followOrders({
     box,
     cluster,
-    say,
+    say: report,
     origin,
     addresses,
     reported: [],

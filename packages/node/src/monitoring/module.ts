@@ -21,14 +21,21 @@ interface Needs extends ClusterServices {
 export const monitoringModule = defineModule({
   start: (s: Needs) => {
     const { daemon: d, gateway, agents, secrets, log } = s;
-    const sight = new PeerObserver(s.node, s.store);
-    s.onRound((statuses) => sight.heard([s.ownStatus(), ...statuses]));
-    const watching = startWatching(d, s.member, gateway, agents.hub, sight);
+    const observer = new PeerObserver(s.node, s.store);
+    s.onRound((statuses) => observer.heard([s.ownStatus(), ...statuses]));
+    const watching = startWatching(d, s.member, gateway, agents.hub, observer);
     const metrics = new MetricsService({ ...d.configuration, secrets, log, read: () => memberMetrics(d) });
-    const alerts = alertControllers({ ...d.configuration, secrets, gateway, sight, agents, samples: watching.telemetry.feed });
+    const alerts = alertControllers({
+      ...d.configuration,
+      secrets,
+      gateway,
+      sight: observer,
+      agents,
+      samples: watching.telemetry.feed,
+    });
     return {
       // Controllers ask agents through the metrics, which time the auctions.
-      gives: { sight, watching, metrics, askAgents: metrics.bidding.measured((question) => agents.ask(question)) },
+      gives: { sight: observer, watching, metrics, askAgents: metrics.bidding.measured((question) => agents.ask(question)) },
       controllers: [...alerts, metrics.controller],
       stop: () => watching.stop(),
     };

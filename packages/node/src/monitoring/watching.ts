@@ -35,7 +35,7 @@ export function startWatching(
   { member, store }: RunningMember,
   gateway: Gateway,
   hub: Hub,
-  sight: PeerObserver,
+  observer: PeerObserver,
 ): Watching {
   const { cluster, node, dataDir, listen, advertise } = d.configuration;
   const shared = { store, registry, log: d.log, clock: d.clock.now };
@@ -52,7 +52,7 @@ export function startWatching(
   });
   const overview = new LiveOverview({
     ...shared,
-    sight: () => sight.now(),
+    sight: () => observer.now(),
     onError: (error) => d.log.warn("overview-failed", { why: String(error) }),
   });
   const past = new Past({

@@ -131,7 +131,7 @@ async function runRounds(o: Options): Promise<readonly RoundReport[]> {
       without: o.without,
       disasters,
       opened: (opened) => (cluster = opened),
-      say: (line) => process.stdout.write(`${line}\n`),
+      report: (line) => process.stdout.write(`${line}\n`),
     });
     cluster = null;
     reports.push(report);

@@ -41,7 +41,7 @@ export interface RoundOptions {
   /** Called before any daemon starts, so that the caller can close the cluster on a signal. */
   readonly opened?: (cluster: Daemons) => void;
   /** Prints a line of progress. */
-  readonly say?: (text: string) => void;
+  readonly report?: (text: string) => void;
 }
 
 export type Verdict = "sound" | "broken" | "inconclusive";
@@ -110,7 +110,7 @@ class Round {
   }
 
   async run(): Promise<Outcome> {
-    const print = this.#o.say ?? (() => undefined);
+    const print = this.#o.report ?? (() => undefined);
     try {
       await this.#cluster.form();
     } catch (error) {

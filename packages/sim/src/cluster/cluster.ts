@@ -361,8 +361,8 @@ export class Cluster {
   }
 
   /** Runs the liveness check: the messages and answers that members owe each other and their callers. */
-  checkOwed(): void {
-    this.#liveness.look(this.nodes, this.#unanswered, this.world.now);
+  checkLiveness(): void {
+    this.#liveness.poll(this.nodes, this.#unanswered, this.world.now);
   }
 
   /** Commands that a process which still runs has owed an answer for longer than `ms`. */

@@ -28,64 +28,64 @@ function member(state: "leader" | "candidate" | "follower") {
   const node = { process, running, diskIsBusy: false };
   const liveness = new LivenessCheck();
   let now = 0;
-  const looks = (count: number, calls: OpenCall[] = []): void => {
-    for (let i = 0; i < count; i++) liveness.look([node as unknown as SimNode], calls, (now += pollMs));
+  const polls = (count: number, calls: OpenCall[] = []): void => {
+    for (let i = 0; i < count; i++) liveness.poll([node as unknown as SimNode], calls, (now += pollMs));
   };
   const hears = (from: number, term: number, m: Msg): void =>
     liveness.arrives(node as unknown as SimNode, running, { from, to: 1, term, m });
   const leads = (): void => liveness.leads(process);
   const says = (to: number, m: Msg): void => liveness.sends(process, { from: 1, to, term: 5, m });
-  return { process, node, status, looks, hears, leads, says };
+  return { process, node, status, polls, hears, leads, says };
 }
 
 describe("a leader of an older term", () => {
   it("is told so by whoever hears it", () => {
-    const { looks, hears, says } = member("follower");
+    const { polls, hears, says } = member("follower");
     hears(2, 4, hb);
     says(2, { t: "appResp", index: 0, reject: null });
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 5, hb);
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 4, hb);
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 4, hb);
-    expect(() => looks(manyLooks)).toThrow(/member 1 has heard 2 of term 4, and says nothing/);
+    expect(() => polls(manyLooks)).toThrow(/member 1 has heard 2 of term 4, and says nothing/);
   });
 
   it("is told nothing by who is stopped or waits for its disk, nor if it is no member", () => {
-    const { node, process, looks, hears } = member("follower");
+    const { node, process, polls, hears } = member("follower");
     hears(9, 4, hb);
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 4, hb);
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 4, hb);
     node.diskIsBusy = true;
-    looks(manyLooks);
+    polls(manyLooks);
     node.diskIsBusy = false;
     process.paused = true;
-    looks(manyLooks);
+    polls(manyLooks);
     process.paused = false;
-    expect(() => looks(manyLooks)).toThrow(/says nothing/);
+    expect(() => polls(manyLooks)).toThrow(/says nothing/);
   });
 });
 
 describe("what a voter knows to be committed", () => {
   it("is not learned by who leads meanwhile: a leader counts for itself", () => {
-    const { looks, hears, leads } = member("follower");
+    const { polls, hears, leads } = member("follower");
     hears(2, 5, { t: "voteResp", granted: false, commit: { index: 9, term: 5 } });
     leads();
-    expect(() => looks(manyLooks)).not.toThrow();
+    expect(() => polls(manyLooks)).not.toThrow();
   });
 
   it("is learned by who asked it, if it is in its log", () => {
-    const { status, looks, hears } = member("follower");
+    const { status, polls, hears } = member("follower");
     hears(2, 5, { t: "voteResp", granted: false, commit: { index: 12, term: 5 } });
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 5, { t: "preVoteResp", granted: true, commit: { index: 8, term: 5 } });
     status.hard.commit = 8;
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 5, { t: "voteResp", granted: true, commit: { index: 9, term: 5 } });
-    expect(() => looks(manyLooks)).toThrow(/told by 2 that 9\/5 is committed, and knows of 8/);
+    expect(() => polls(manyLooks)).toThrow(/told by 2 that 9\/5 is committed, and knows of 8/);
   });
 });
 
@@ -93,48 +93,48 @@ describe("a follower that is heard", () => {
   const heard: Msg = { t: "hbResp", readPos: 0 };
 
   it("is asked for what it has not confirmed", () => {
-    const { status, looks, hears, says } = member("leader");
+    const { status, polls, hears, says } = member("leader");
     hears(2, 5, heard);
     says(2, { t: "app", prev: status.last, entries: [], commit: 4 });
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 5, heard);
     says(2, hb);
-    looks(manyLooks);
+    polls(manyLooks);
     hears(2, 5, heard);
-    expect(() => looks(manyLooks)).toThrow(/hears 2, which has not confirmed 9, and asks nothing/);
+    expect(() => polls(manyLooks)).toThrow(/hears 2, which has not confirmed 9, and asks nothing/);
   });
 
   it("is not asked when it confirms all, or is sent a snapshot", () => {
-    const { status, looks, hears } = member("leader");
+    const { status, polls, hears } = member("leader");
     hears(2, 5, heard);
     status.progress.set(2, { state: "replicate", match: 9, next: 10 });
-    expect(() => looks(manyLooks)).not.toThrow();
+    expect(() => polls(manyLooks)).not.toThrow();
     for (const lacking of [
       { state: "snapshot", match: 7, next: 8 },
       { state: "probe", match: 0, next: 1 },
     ]) {
       status.progress.set(2, lacking);
       hears(2, 5, heard);
-      expect(() => looks(manyLooks)).not.toThrow();
+      expect(() => polls(manyLooks)).not.toThrow();
     }
   });
 });
 
 describe("who leads no more", () => {
   it("leaves nobody waiting for long", () => {
-    const { process, looks } = member("follower");
+    const { process, polls } = member("follower");
     const asked = { by: process, since: 0, type: "SetSetting", direct: true };
-    looks(100, [asked, { ...asked, direct: false }]);
-    looks(100, [{ ...asked, direct: false }]);
-    expect(() => looks(1, [asked])).toThrow(/n1 owes SetSetting of 0.000 s an answer/);
+    polls(100, [asked, { ...asked, direct: false }]);
+    polls(100, [{ ...asked, direct: false }]);
+    expect(() => polls(1, [asked])).toThrow(/n1 owes SetSetting of 0.000 s an answer/);
   });
 
   it("owes none when it is dead, and may take its time while it leads", () => {
     const [gone, leader] = [member("follower"), member("leader")];
     const callOf = (by: Process): OpenCall => ({ by, since: 0, type: "SetSetting", direct: true });
-    gone.looks(1);
+    gone.polls(1);
     gone.process.die();
-    expect(() => gone.looks(400, [callOf(gone.process)])).not.toThrow();
-    expect(() => leader.looks(400, [callOf(leader.process)])).not.toThrow();
+    expect(() => gone.polls(400, [callOf(gone.process)])).not.toThrow();
+    expect(() => leader.polls(400, [callOf(leader.process)])).not.toThrow();
   });
 });

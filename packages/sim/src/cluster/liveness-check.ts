@@ -15,7 +15,7 @@ const answerMs = 4_000;
 
 interface Due {
   /** The checks that have been counted against it. */
-  looks: number;
+  polls: number;
   /** True while the cause has occurred only once. The due is enforced only after the cause recurs, at least one check later. */
   once: boolean;
   /** Paid, or no reason any more. */
@@ -74,7 +74,7 @@ export class LivenessCheck {
    * One check, which the simulation runs regularly. It counts against each member's dues, and finds callers that a former leader keeps
    * waiting.
    */
-  look(nodes: readonly SimNode[], calls: Iterable<OpenCall>, now: number): void {
+  poll(nodes: readonly SimNode[], calls: Iterable<OpenCall>, now: number): void {
     for (const node of nodes) {
       const { process, running } = node;
       if (process === null || running === null || process.paused) {
@@ -105,7 +105,7 @@ export class LivenessCheck {
     const why = (): string => `member ${member} has heard ${from} of term ${term}, and says nothing`;
     // One answer is let go when the member's own term ends in the same turn.
     this.#owe(node, `stale ${from}`, {
-      looks: 0,
+      polls: 0,
       once: true,
       paid: () => false,
       rule: "a leader of an older term is told so",
@@ -126,7 +126,7 @@ export class LivenessCheck {
     const why = (): string => `member ${member} hears ${from}, which has not confirmed ${last.index}, and asks nothing`;
     const rule = "a follower that is heard is asked for what it has not confirmed";
     // An append that asks the same may have left just before.
-    if (!paid()) this.#owe(node, `ask ${from}`, { looks: 0, once: true, paid, rule, why });
+    if (!paid()) this.#owe(node, `ask ${from}`, { polls: 0, once: true, paid, rule, why });
   }
 
   /**
@@ -139,7 +139,7 @@ export class LivenessCheck {
     const why = (): string =>
       `member ${member} was told by ${from} that ${index}/${term} is committed, and knows of ${driver.status().hard.commit}`;
     this.#owe(node, `commit ${index}`, {
-      looks: 0,
+      polls: 0,
       once: false,
       paid,
       rule: "a commit is learned from who asks for votes, or is asked",
@@ -154,15 +154,15 @@ export class LivenessCheck {
     if (dues === undefined) this.#due.set(process, (dues = new Map<string, Due>()));
     const known = dues.get(name);
     if (known === undefined) dues.set(name, due);
-    else if (known.once && known.looks > 0) Object.assign(known, { looks: 0, once: false });
+    else if (known.once && known.polls > 0) Object.assign(known, { polls: 0, once: false });
   }
 
   #count(process: object): void {
     const dues = this.#due.get(process);
     for (const [name, due] of dues ?? []) {
-      due.looks += 1;
+      due.polls += 1;
       if (due.paid()) dues?.delete(name);
-      else hold(due.once || due.looks < pollsMax, due.rule, due.why);
+      else hold(due.once || due.polls < pollsMax, due.rule, due.why);
     }
   }
 }

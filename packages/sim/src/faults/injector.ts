@@ -158,7 +158,7 @@ export class FaultInjector {
     world.tell("network", `${one.name} and ${other.name} are reset and refused each other for ${ms.toFixed(0)} ms`);
     network.reset((one.running as Running).endpoint, (other.running as Running).endpoint);
     world.after(ms, null, "mend", () => {
-      if (!this.#stopped) network.mend(one.name, other.name);
+      if (!this.#stopped) network.reconnect(one.name, other.name);
     });
   }
 

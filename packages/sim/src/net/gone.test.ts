@@ -75,7 +75,7 @@ describe("the network tells that a process is gone", () => {
     beat();
     await pass(world, 1_000);
     expect(heard).toEqual([]);
-    network.mend("n1", "n2");
+    network.reconnect("n1", "n2");
     beat();
     await pass(world, 1_000);
     expect(heard).toEqual([1]);

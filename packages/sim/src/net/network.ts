@@ -129,7 +129,7 @@ export class Network {
   }
 
   /** Ends a reset. This also ends any cut between the two nodes that has another cause. */
-  mend(one: string, other: string): void {
+  reconnect(one: string, other: string): void {
     this.#cuts.delete(`${one}>${other}`);
     this.#cuts.delete(`${other}>${one}`);
   }

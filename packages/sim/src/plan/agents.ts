@@ -9,7 +9,7 @@ type Off = (kind: (typeof agentFaultKinds)[number] | "partition" | "skew" | "sta
 /** Rates are per virtual second and host, unless a field says otherwise. */
 export interface AgentsPlan {
   /** How many hosts run an agent. */
-  readonly boxes: number;
+  readonly simHosts: number;
   /** So many members have an agent on their host. */
   readonly onMembers?: number;
   /** The members have no faults, nor has the first host. */
@@ -56,9 +56,9 @@ export function drawAgents(seed: number, off: Off): AgentsPlan {
   const draw = makeStream(seed, "plan/agents");
   // A quarter of the seeds are spared each fault, so that the other faults show alone.
   const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
-  const [boxes, calm] = [3 + draw.below(5), draw.chance(0.15)];
+  const [simHosts, calm] = [3 + draw.below(5), draw.chance(0.15)];
   return {
-    boxes,
+    simHosts,
     calm,
     drainsPerS: 0.12,
     timeStepsPerS: off("skew", 0.03),

@@ -180,15 +180,26 @@ export class CommitBuilder {
     const { head, moment, cluster, all } = this.parts;
     const { index, term, at, chain } = moment;
     const counts: Record<string, number> = {};
-    const facets: Record<string, number> = {};
+    const codecVersions: Record<string, number> = {};
     for (const [name, noun] of this.backedUp) {
       const v = codecVersionAt(noun, this.level);
       if (v === undefined) continue;
       counts[name] = all ? (this.taken.get(name) ?? 0) : (head.manifest?.counts[name] ?? 0) + this.changes.more(name);
-      facets[name] = v;
+      codecVersions[name] = v;
     }
     const { id, name } = cluster;
-    return { format: manifestFormat, cluster: { id, name }, level: this.level, index, term, at, chain, counts, facets, wanted };
+    return {
+      format: manifestFormat,
+      cluster: { id, name },
+      level: this.level,
+      index,
+      term,
+      at,
+      chain,
+      counts,
+      facets: codecVersions,
+      wanted,
+    };
   }
 
   /** Writes the file, or removes it if `text` is undefined. Returns its id in the head and its id now, each null for no file. */

@@ -27,14 +27,14 @@ export class Gathered {
   /** The hash of a thing's desired state at its last comparison. Kept only for things that also have observed state, to tell which changed. */
   private readonly remembered = new Map<Thing, Oid>();
   /** The log index at the last call of {@link takeNews}, and the hashes of desired state that it has reported already. */
-  private newsIndex = -1;
-  private readonly news = new Map<Thing, Oid | null>();
+  private reportedIndex = -1;
+  private readonly reported = new Map<Thing, Oid | null>();
   /** The log index up to which changes were not tracked, so that anything may have changed; -1 if tracking is complete. */
   private lostAt: number;
   /** As `lostAt`, but only for nouns with `facts` files, which hold no desired state. */
   private factsLostAt = -1;
   /** Set when a full comparison since tracking was lost has found the desired state unchanged. */
-  private looked = false;
+  private wasRead = false;
 
   constructor(store: Pick<EventStore, "world" | "applied" | "onApplied">, registry: Registry) {
     this.store = store;
@@ -66,7 +66,7 @@ export class Gathered {
 
   /** Whether the desired state may differ from the newest commit. */
   get dirty(): boolean {
-    if (this.lostAt >= 0 && !this.looked) return true;
+    if (this.lostAt >= 0 && !this.wasRead) return true;
     for (const thing of this.unseen.keys()) {
       if (this.mayDifferInWanted(thing)) return true;
       this.unseen.delete(thing);
@@ -76,14 +76,14 @@ export class Gathered {
 
   /** Whether the desired state may have changed since the last call. Unlike {@link dirty}, it reports a change once, backed up or not. */
   takeNews(): boolean {
-    const since = this.newsIndex;
-    this.newsIndex = this.store.applied;
+    const since = this.reportedIndex;
+    this.reportedIndex = this.store.applied;
     for (const [thing, index] of this.unseen) {
       if (index <= since) continue;
       if (!this.hasObservedState(thing)) return true;
       const file = this.wantedOf(thing);
-      if (file === (this.news.get(thing) ?? this.remembered.get(thing))) continue;
-      this.news.set(thing, file);
+      if (file === (this.reported.get(thing) ?? this.remembered.get(thing))) continue;
+      this.reported.set(thing, file);
       return true;
     }
     return false;
@@ -95,7 +95,7 @@ export class Gathered {
     this.unseen.clear();
     this.remembered.clear();
     this.lostAt = this.store.applied;
-    this.looked = false;
+    this.wasRead = false;
   }
 
   /** Records that a commit now covers everything up to this log index. */
@@ -109,7 +109,7 @@ export class Gathered {
   /** Records that the changes up to this log index were compared, and left the desired state as it was. */
   seen(index: number): void {
     dropUpTo(this.unseen, index);
-    this.news.clear();
+    this.reported.clear();
   }
 
   /**
@@ -119,7 +119,7 @@ export class Gathered {
   compared(index: number, seenOnly: readonly Thing[] | null): void {
     if (this.lostAt > index) return;
     this.seen(index);
-    this.looked = true;
+    this.wasRead = true;
     if (seenOnly === null) return;
     this.lostAt = -1;
     dropUpTo(this.changes, index);

@@ -151,8 +151,8 @@ class Check {
         `it says ${manifest.wanted} of all that is wanted, and that is ${hashDesiredState(root)}: files were edited`,
       );
     for (const noun of new Set([...Object.keys(manifest.counts), ...this.counts.keys()])) {
-      const [said, found] = [manifest.counts[noun] ?? 0, this.counts.get(noun) ?? 0];
-      if (said !== found) this.fault(manifestPath, `it says that there are ${said} of ${noun}, and there are ${found}`);
+      const [stated, found] = [manifest.counts[noun] ?? 0, this.counts.get(noun) ?? 0];
+      if (stated !== found) this.fault(manifestPath, `it says that there are ${stated} of ${noun}, and there are ${found}`);
     }
     const facts = parseMessage(message);
     const same = facts?.index === manifest.index && facts.at === manifest.at && at === Math.floor(manifest.at / 1_000);

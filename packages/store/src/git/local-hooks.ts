@@ -54,8 +54,8 @@ async function ask(push: HooksOf, name: string, words: readonly string[], env: R
   // whoever may write there must not thereby run programs as this user
   if (uid !== 0 && uid !== process.getuid?.())
     throw new Refused(`${hook} belongs to another user: it is not run, and nothing is pushed past it`);
-  const { code, said } = await run(hook, push, words, env);
-  if (code !== 0) throw new Refused(`${push.dir} refuses the push: ${name} hook declined${said === "" ? "" : ` (${said})`}`);
+  const { code, output } = await run(hook, push, words, env);
+  if (code !== 0) throw new Refused(`${push.dir} refuses the push: ${name} hook declined${output === "" ? "" : ` (${output})`}`);
 }
 
 const isProgram = (path: string): Promise<boolean> => succeeds(access(path, constants.X_OK));
@@ -65,8 +65,8 @@ function run(
   { dir, from, to, signal }: HooksOf,
   words: readonly string[],
   env: Readonly<Record<string, string>>,
-): Promise<{ readonly code: number | null; readonly said: string }> {
-  const said = new ServerMessages();
+): Promise<{ readonly code: number | null; readonly output: string }> {
+  const output = new ServerMessages();
   const { PATH, HOME, LANG } = process.env;
   // nothing else of this process's environment: it may hold secrets
   const child = spawn(hook, [...words], {
@@ -75,12 +75,12 @@ function run(
     signal: AbortSignal.any([signal, AbortSignal.timeout(hookMs)]),
     killSignal: "SIGKILL",
   });
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes: Buffer) => said.add(bytes));
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes: Buffer) => output.add(bytes));
   // a hook need not read what it is told
   child.stdin.on("error", () => undefined);
   child.stdin.end(`${from ?? nowhere} ${to} ${branch}\n`);
   return new Promise((done, fail) => {
     child.on("error", (cause) => fail(new Refused(`${hook} did not run to its end: ${cause.message}`, { cause })));
-    child.on("close", (code) => done({ code, said: said.text }));
+    child.on("close", (code) => done({ code, output: output.text }));
   });
 }

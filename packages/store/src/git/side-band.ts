@@ -31,14 +31,14 @@ export class ServerMessages {
 }
 
 /** What comes in the first band. Rejects with {@link Refused} when the server gives up, and with ProtocolFault. */
-export async function* firstBand(answer: AsyncIterable<Uint8Array>, said: ServerMessages): AsyncIterable<Buffer> {
+export async function* firstBand(answer: AsyncIterable<Uint8Array>, output: ServerMessages): AsyncIterable<Buffer> {
   const lines = new PktReader(answer);
   for (let line = await lines.next(); line !== null && line !== undefined; line = await lines.next()) {
     const band = line[0];
     const bytes = line.subarray(1);
     if (band === 1) yield bytes;
-    else if (band === 2) said.add(Buffer.from(bytes));
-    else if (band === 3) throw new Refused(gaveUp(bytes, said));
+    else if (band === 2) output.add(Buffer.from(bytes));
+    else if (band === 3) throw new Refused(gaveUp(bytes, output));
     else throw new ProtocolFault("what the remote sends is not git's protocol");
   }
 }

@@ -43,7 +43,7 @@ export const run: Run = async (call, shell) => {
   const [inputs, progress, logins] = [await readInputs(call), follow(shell), ownLogins(shell.env)];
   const waiting = {
     withinMs: Math.ceil(call.duration("timeout") ?? 600_000),
-    say: (text: string) => progress.say(printable(text)),
+    report: (text: string) => progress.say(printable(text)),
   };
   const bootstrap = async (connection: Connection): Promise<void> => {
     const source = await openDepotBundle(connection, call.text("role") ?? "");
@@ -54,14 +54,14 @@ export const run: Run = async (call, shell) => {
     const facts = await host.readFacts();
     refuseUnfit(facts, source.index, connection, login);
     const install = async (invitation: Invitation | null) => {
-      const sent = await host.send(source, facts, waiting.say);
+      const sent = await host.send(source, facts, waiting.report);
       const launched = await host.launch(launch, (event) => showEvent(event, progress));
       if (launched.error !== undefined) {
         if (launched.error.reason === "digest") await host.clean();
         const code = exitCodeOf[launched.outcome] === exit.rejected ? exit.rejected : exit.failed;
         throw new Failure(code, printable(`${login}: ${launched.error.message}`), printable(launched.error.hint));
       }
-      waiting.say("joining the cluster");
+      waiting.report("joining the cluster");
       return { bytes: sent, result: launched, name: await host.join(invitation, waiting.withinMs) };
     };
     const hasJoined = facts("cluster").length > 0;
@@ -176,7 +176,7 @@ function showEvent(event: LauncherEvent, progress: ReturnType<typeof follow>): v
 function awaitReport(
   api: Api,
   node: string,
-  waiting: { withinMs: number; say: (text: string) => void },
+  waiting: { withinMs: number; report: (text: string) => void },
 ): Promise<NodeRoleAnswer> {
   const hint = `its agent goes on by itself; see: aether bundle status ${node}`;
   let steps = 0;

@@ -46,7 +46,7 @@ export class RemoteHost {
   }
 
   /** Resolves with the bytes of the blobs that the host lacked. */
-  async send(source: BundleSource, facts: HostFacts, say: (text: string) => void): Promise<number> {
+  async send(source: BundleSource, facts: HostFacts, report: (text: string) => void): Promise<number> {
     const [stored, uploaded] = [new Set(facts("stored")), new Set(facts("uploaded"))];
     const blobs = listContents(source.index)
       .filter(({ digest }) => !stored.has(digest.slice(7)))
@@ -54,7 +54,7 @@ export class RemoteHost {
       .filter(({ digest }) => !uploaded.has(digest.slice(7)));
     const total = blobs.reduce((sum, { bytes }) => sum + bytes, 0);
     const archive = Readable.from(
-      uploadBytes(source, blobs, (bytes) => say(`sending ${bytesText(total)}: ${Math.floor((10 * bytes) / total) * 10} %`)),
+      uploadBytes(source, blobs, (bytes) => report(`sending ${bytesText(total)}: ${Math.floor((10 * bytes) / total) * 10} %`)),
     );
     // When the depot fails, the host only sees its input end.
     await this.#run("receive the role bundle", receiveScript, archive).catch((error: unknown) => {

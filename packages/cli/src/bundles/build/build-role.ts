@@ -24,7 +24,7 @@ export interface BuildOptions {
   readonly launcher: Launcher;
   readonly sign: (indexBytes: Uint8Array) => Promise<readonly string[]>;
   readonly env: Shell["env"];
-  readonly say: (text: string) => void;
+  readonly report: (text: string) => void;
   readonly warn: (text: string) => void;
 }
 
@@ -61,10 +61,10 @@ async function buildRole(role: SpecFile, options: BuildOptions, buildInner: (pat
       `build it on a computer with ${architecture}`,
     );
   const lock = await Lock.read(join(parse(role.path).dir, `${parse(role.path).name}.lock`), options.lockMode);
-  const say = (text: string): void => options.say(`${role.name}: ${text}`);
+  const report = (text: string): void => options.report(`${role.name}: ${text}`);
   return inScratch(options.cache, async (scratch) => {
     const blobs = new StagedBlobs(scratch);
-    const gathering = { ...options, say, scratch, lock, blobs, buildRole: buildInner };
+    const gathering = { ...options, report, scratch, lock, blobs, buildRole: buildInner };
     const { components, sbom } = await gatherComponents(role, gathering);
     const launcherFile = await blobs.add(launcherEntry, launcher, false);
     lock.record("the launcher (this installation of Aether)", launcherFile.digest);
@@ -86,7 +86,7 @@ async function buildRole(role: SpecFile, options: BuildOptions, buildInner: (pat
       provenance: { spec: digestOf(canonicalJson(role.spec)), lock: digestOf(text) },
     };
     const file = join(options.to, archiveName(role.name, version));
-    say(`writing ${file}`);
+    report(`writing ${file}`);
     const saved = await saveBundle(file, index, options.sign, blobs);
     if (changes?.length === 0) return saved;
     await writeAtomically(lock.path, text);

@@ -34,7 +34,7 @@ export const run: Run = async (call, shell) => {
       launcher: await packLauncher(cache),
       sign,
       env: shell.env,
-      say: (text) => progress.say(text),
+      report: (text) => progress.say(text),
       warn: progress.tell,
     });
   });

@@ -38,7 +38,7 @@ function breaking(later = content): RequestListener {
 
 function downloader() {
   const [cache, said] = [new Workshop().path("cache"), [] as string[]];
-  return { said, get: (request: Download) => download(request, { cache, env: {}, say: (text) => void said.push(text) }) };
+  return { said, get: (request: Download) => download(request, { cache, env: {}, report: (text) => void said.push(text) }) };
 }
 
 it("a download that breaks off asks for the rest, and shows its progress", async () => {

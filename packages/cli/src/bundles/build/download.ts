@@ -21,7 +21,7 @@ import type { Download, RequestHeaders } from "../gather/gatherer.ts";
 export interface Downloader {
   readonly cache: string;
   readonly env: Shell["env"];
-  readonly say: (text: string) => void;
+  readonly report: (text: string) => void;
 }
 
 const silenceMs = 60_000;
@@ -80,7 +80,7 @@ async function fetchWhole(request: Download, draft: string, downloader: Download
   }
 }
 
-async function fetchRest(request: Download, draft: string, { env, say }: Downloader): Promise<boolean> {
+async function fetchRest(request: Download, draft: string, { env, report }: Downloader): Promise<boolean> {
   const url = new URL(request.url);
   if (url.protocol === "file:") return pipeline(createReadStream(fileURLToPath(url)), createWriteStream(draft)).then(() => false);
   const version = await readIfThere(`${draft}.version`);
@@ -109,7 +109,7 @@ async function fetchRest(request: Download, draft: string, { env, say }: Downloa
   async function* counted(): AsyncGenerator<Buffer> {
     for await (const chunk of answer.body) {
       if (Math.floor(bytes / step) < Math.floor((bytes += chunk.length) / step))
-        say(`downloading ${shown(request.url)}: ${bytesText(bytes)}${total > 0 ? ` of ${bytesText(total)}` : ""}`);
+        report(`downloading ${shown(request.url)}: ${bytesText(bytes)}${total > 0 ? ` of ${bytesText(total)}` : ""}`);
       yield chunk;
     }
   }

@@ -25,7 +25,10 @@ import { download } from "./download.ts";
 import type { Lock } from "./lock.ts";
 import type { SpecFile } from "./spec-file.ts";
 
-export interface Gathering extends Pick<GatherContext, "env" | "cache" | "scratch" | "launcher" | "buildRole" | "say" | "warn"> {
+export interface Gathering extends Pick<
+  GatherContext,
+  "env" | "cache" | "scratch" | "launcher" | "buildRole" | "report" | "warn"
+> {
   readonly lock: Lock;
   readonly blobs: StagedBlobs;
 }

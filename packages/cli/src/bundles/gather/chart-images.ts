@@ -46,18 +46,18 @@ async function imagesOfChart(chart: Tree, overrides: Values): Promise<readonly s
     if (!/^charts\/[^/]+(?:\.tgz|\/Chart\.yaml)$/.test(path)) continue;
     const packed = path.endsWith(".tgz") ? await readTarball(bytes, path) : undefined;
     const subchart = packed ? subtree(packed, listCharts(packed)[0] ?? ".") : subtree(chart, posix.dirname(path));
-    const name = textOf(readValues(subchart, "Chart.yaml")["name"]);
-    const aliases = dependenciesIn(about).flatMap((one) => (one["name"] === name ? textOf(one["alias"]) || name : []));
+    const name = trimScalar(readValues(subchart, "Chart.yaml")["name"]);
+    const aliases = dependenciesIn(about).flatMap((one) => (one["name"] === name ? trimScalar(one["alias"]) || name : []));
     for (const key of aliases.length === 0 ? [name] : aliases) {
       ofSubcharts.add(key);
       names.push(...(await imagesOfChart(subchart, isRecord(values[key]) ? values[key] : {})));
     }
   }
   const own = Object.fromEntries(Object.entries(values).filter(([key]) => !ofSubcharts.has(key)));
-  return [...names, ...imagesIn(own, textOf(about["appVersion"]))];
+  return [...names, ...imagesIn(own, trimScalar(about["appVersion"]))];
 }
 
-const textOf = (value: unknown): string => (typeof value === "string" && !["null", "~"].includes(value) ? value.trim() : "");
+const trimScalar = (value: unknown): string => (typeof value === "string" && !["null", "~"].includes(value) ? value.trim() : "");
 
 const merge = (under: Values, over: Values): Values =>
   Object.fromEntries(
@@ -78,14 +78,14 @@ function imagesIn(value: unknown, appVersion: string): readonly string[] {
 
 /** A text; `{ registry, repository, tag, digest }`; or SD-Core's `{ repository: PREFIX, tags: { part: NAME:TAG } }`. */
 function imagesNamedBy(value: unknown, appVersion: string): readonly string[] {
-  if (!isRecord(value)) return /^(?:true|false|)$/.test(textOf(value)) ? [] : [textOf(value)];
+  if (!isRecord(value)) return /^(?:true|false|)$/.test(trimScalar(value)) ? [] : [trimScalar(value)];
   const [registry = "", repository = "", tag = "", digest = ""] = ["registry", "repository", "tag", "digest"].map((key) =>
-    textOf(value[key]),
+    trimScalar(value[key]),
   );
   const hasHost = (name: string): boolean => /^[^/]*[.:][^/]*\//.test(name);
   if (isRecord(value["tags"]))
     return Object.values(value["tags"]).flatMap((one) =>
-      textOf(one) === "" ? [] : (hasHost(textOf(one)) ? "" : repository) + textOf(one),
+      trimScalar(one) === "" ? [] : (hasHost(trimScalar(one)) ? "" : repository) + trimScalar(one),
     );
   if (repository === "" || repository.endsWith("/")) return [];
   const name = registry === "" || hasHost(repository) ? repository : `${registry}/${repository}`;

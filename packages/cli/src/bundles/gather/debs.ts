@@ -27,13 +27,13 @@ export async function gatherDebs(spec: RoleSpec, extra: ExtraDebs, context: Gath
   // Outside of the pin below, which a later build skips: their own pins must stay in the lock.
   const further = await Promise.all(sources.map((source) => listSourceArchives(source, context)));
   const lines = await context.pinList(`the list of debs ${question}`, async () => {
-    context.say("resolving packages with apt");
+    context.report("resolving packages with apt");
     const archives = [...(await listReleaseArchives(spec, context)), ...further.flat()];
     return resolveDebs(wanted, archives, { cache: context.cache, architecture: context.target.architecture });
   });
   const stanzas: string[] = [];
   for (let at = 0; at < lines.length; at += downloadsAtOnce) {
-    if (at % (5 * downloadsAtOnce) === 0) context.say(`packages: ${at} of ${lines.length}`);
+    if (at % (5 * downloadsAtOnce) === 0) context.report(`packages: ${at} of ${lines.length}`);
     const batch = lines.slice(at, at + downloadsAtOnce).map((line) => addDeb(line, context));
     await Promise.allSettled(batch);
     stanzas.push(...(await Promise.all(batch)));

@@ -36,7 +36,7 @@ export interface GatherContext {
   buildRole(specPath: string): Promise<string>;
   addToSbom(entry: SbomEntry): void;
   /** Progress, in place. */
-  readonly say: (text: string) => void;
+  readonly report: (text: string) => void;
   /** A line that stays. */
   warn(text: string): void;
 }

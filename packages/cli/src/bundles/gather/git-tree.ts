@@ -41,7 +41,7 @@ export async function fetchGitTree(source: GitSource, context: GatherContext): P
     throw new Failure(exit.failed, `the lock has no commit for ${repo}`, "remove that entry from the lock");
   const folder = join(context.cache, "git", hasSubmodules ? `${commit}-recursive` : commit);
   if (!existsSync(folder)) {
-    context.say(`fetching ${repo}`);
+    context.report(`fetching ${repo}`);
     await mkdir(join(context.cache, "git"), { recursive: true });
     const draft = await mkdtemp(`${folder}.`);
     try {

@@ -18,11 +18,11 @@ export async function runProgram(program: string, words: readonly string[], { wh
   if (error === null) return stdout;
   if (error.code === "ENOENT")
     throw new Failure(exit.failed, `cannot ${what}: ${program} is not installed`, `install ${program} on this computer`);
-  const said = stderr
+  const output = stderr
     .trim()
     .split(/\s*\n\s*/)
     .slice(-4)
     .join("; ")
     .slice(-600);
-  throw new Failure(exit.failed, `cannot ${what}: ${printable(said || `${program} failed`)}`, hint);
+  throw new Failure(exit.failed, `cannot ${what}: ${printable(output || `${program} failed`)}`, hint);
 }

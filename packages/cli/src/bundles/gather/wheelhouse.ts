@@ -52,9 +52,9 @@ export const gatherWheelhouse: Gatherer = async ({ wheelhouse }, context) => {
 async function resolveWheels(
   requirements: readonly string[],
   { python, glibc, index }: { readonly python: string; readonly glibc: number; readonly index: string | undefined },
-  { target, scratch, env, say }: GatherContext,
+  { target, scratch, env, report }: GatherContext,
 ): Promise<readonly string[]> {
-  say("resolving wheels");
+  report("resolving wheels");
   const machine = target.architecture === "amd64" ? "x86_64" : "aarch64";
   // pip takes a platform's tag literally, so each older glibc is named. manylinux2014 stands for all before 2.18.
   const platforms = [...Array.from({ length: glibc - 16 }, (_, older) => `manylinux_2_${glibc - older}`), "manylinux2014"];
@@ -75,13 +75,13 @@ async function resolveWheels(
     ...(index === undefined ? [] : [`--index-url=${index}`]),
   ];
   const hint = `each requirement needs a wheel for Python ${python} on ${machine}, and this computer needs pip 23 or later`;
-  const report = await runProgram("python3", [...words, "--", ...requirements], {
+  const pipReport = await runProgram("python3", [...words, "--", ...requirements], {
     what: "resolve the wheels",
     hint,
     env,
     cwd: scratch,
   });
-  const wheels = (JSON.parse(report) as Report).install.map(({ download_info: { url, archive_info: archive } }) => {
+  const wheels = (JSON.parse(pipReport) as Report).install.map(({ download_info: { url, archive_info: archive } }) => {
     if (!url.endsWith(".whl")) throw new Failure(exit.failed, `${url} is not a wheel`, hint);
     return archive?.hashes?.sha256 === undefined ? url : `${url}#sha256=${archive.hashes.sha256}`;
   });

@@ -83,13 +83,13 @@ async function readToken(call: Invocation, shell: Shell): Promise<Token | undefi
 
 async function joinWithNewIdentity(
   host: AgentHost,
-  { addresses, token, withinMs, say }: Order,
+  { addresses, token, withinMs, say: report }: Order,
   ended: AgentIdentity | null,
 ): Promise<AgentIdentity> {
   const { folder, name } = host;
   if (token === undefined) throw needsToken(host, ended);
   if (addresses.length === 0) throw usage("the address of a member is missing", "aether agent join HOST:PORT --token TOKEN");
-  say(`joining at ${addresses.join(", ")}`);
+  report(`joining at ${addresses.join(", ")}`);
   if (ended !== null) await stopAgent(host);
   const result = await folder.locked(async () => {
     // Another command may have been faster.
@@ -97,7 +97,7 @@ async function joinWithNewIdentity(
     if (stored !== null && stored.ended === undefined) return requireSameAgent(host, { token }, stored);
     if (stored !== null) await folder.clear();
     return joinCluster(folder, { addresses, token, name }, AbortSignal.timeout(withinMs), ({ message }) =>
-      say(`${message}; trying again`),
+      report(`${message}; trying again`),
     );
   });
   if (!("reason" in result)) return result;
@@ -128,19 +128,19 @@ function requireSameAgent({ spell, name }: AgentHost, { token }: Pick<Order, "to
 /** Starts the agent, or restarts it if it runs another version than it should, and waits until it has joined or has ended for good. */
 async function bringOnDuty(
   host: AgentHost,
-  { addresses, withinMs, say }: Order,
+  { addresses, withinMs, say: report }: Order,
   identity: AgentIdentity,
 ): Promise<AgentStatus | Ending> {
   const running = await askAgent(host.folder.path, { t: "status" });
   // After `cluster upgrade` a restart would bring the selected release again.
   const selection = await new ReleaseFolder(host.folder.path).selection().catch(() => nothingSelected);
   if (running?.version !== versionOf(releaseToRun(selection, version))) {
-    say(running === null ? "starting the agent" : `restarting the agent, which runs version ${running.version}`);
+    report(running === null ? "starting the agent" : `restarting the agent, which runs version ${running.version}`);
     if (running !== null) await stopAgent(host);
     await startAgent(host, identity);
   }
   const hint = `the agent keeps trying: ${host.spell("aether agent status")}`;
-  const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, say };
+  const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, say: report };
   return followAgent(
     host,
     { t: "addresses", addresses },

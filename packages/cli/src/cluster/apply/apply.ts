@@ -225,8 +225,8 @@ async function send({ connection, plan, withinMs }: Applying, configuration: unk
 
 /** Until every member that answers has applied the entry: by then it says whether it wants a restart. */
 async function awaitApplied(a: Applying, index: number): Promise<void> {
-  const { withinMs, say } = a;
-  await waitFor({ what: "every member has the new configuration", withinMs, say }, async () => {
+  const { withinMs, say: report } = a;
+  await waitFor({ what: "every member has the new configuration", withinMs, say: report }, async () => {
     const late = (await askMembers(a)).filter(({ configuration }) => (configuration?.index ?? 0) < index);
     return late.length === 0 ? { ready: null } : { waiting: `waiting for ${late.map(({ node }) => node).join(", ")}` };
   });

@@ -125,15 +125,15 @@ export class DrillCluster {
 
   private async open(source: DrillSource, connection: Connection | null): Promise<OpenedPlace> {
     const copyTo = join(this.folder, "source.git");
-    const say = (text: string): void => this.shell.err(`${text}\n`);
+    const report = (text: string): void => this.shell.err(`${text}\n`);
     if ("place" in source) {
-      return openPlace(source.place, { access: await accessTo(source.place, this.shell, null), copyTo, say });
+      return openPlace(source.place, { access: await accessTo(source.place, this.shell, null), copyTo, say: report });
     }
     if (connection === null) throw new Error("a commit of a cluster needs a connection to it");
-    say("copying the cluster's repository");
+    report("copying the cluster's repository");
     await prefetchCommit(connection.api, source.cluster, this.waitMs);
     await copyRepository(connection.api, copyTo);
-    return openPlace({ repository: copyTo, commit: source.cluster }, { access: { credentials: null }, copyTo, say });
+    return openPlace({ repository: copyTo, commit: source.cluster }, { access: { credentials: null }, copyTo, say: report });
   }
 
   /** The commit that the throw-away cluster makes of what it has. */

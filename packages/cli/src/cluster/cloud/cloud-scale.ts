@@ -35,9 +35,9 @@ export async function awaitRemoved(s: Pick<Scaling, "connection" | "withinMs" | 
 type Seen = { readonly ready: null } | { readonly waiting: string };
 
 /** An election on the way is waited out. */
-async function whileReachable(look: () => Promise<Seen>): Promise<Seen> {
+async function whileReachable(poll: () => Promise<Seen>): Promise<Seen> {
   try {
-    return await look();
+    return await poll();
   } catch (error) {
     if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
     throw error;

@@ -17,10 +17,10 @@ export class StartProgress {
 
   /** True when one of them has applied entries, or loaded much, since it last did. */
   async advanced(members: readonly MemberView[]): Promise<boolean> {
-    return (await Promise.all(members.map((member) => this.look(member)))).includes(true);
+    return (await Promise.all(members.map((member) => this.probe(member)))).includes(true);
   }
 
-  private async look({ name, address, answers }: MemberView): Promise<boolean> {
+  private async probe({ name, address, answers }: MemberView): Promise<boolean> {
     if (!answers || address === null) return false;
     const api = this.connection.member(address);
     try {

@@ -22,24 +22,31 @@ export const run: Run = async (call, shell) => {
   const context = await resolveContext(call, shell);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
   const progress = follow(shell);
-  const say = (text: string): void => progress.say(text);
+  const reportProgress = (text: string): void => progress.say(text);
   const withinMs = call.duration("timeout") ?? waitMs;
   let startedAgents: readonly string[] = [];
   const started = await withClusterLock(folder, "cluster start", async () => {
     if (journal.hosts !== undefined) {
       const hosts = (await import("../../base/provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
       const { startDaemons, awaitNodes } = await import("../hosts/daemons.ts");
-      const begun = await startDaemons(hosts, journal, say, (text) => shell.err(`warning: ${text}\n`));
-      await awaitNodes(hosts, context, journal.identity?.nodes ?? [], withinMs, say);
+      const begun = await startDaemons(hosts, journal, reportProgress, (text) => shell.err(`warning: ${text}\n`));
+      await awaitNodes(hosts, context, journal.identity?.nodes ?? [], withinMs, reportProgress);
       return begun;
     }
     if (journal.cloud !== undefined)
-      return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, say });
-    const names = await startMissing(journal, folder, say);
+      return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, say: reportProgress });
+    const names = await startMissing(journal, folder, reportProgress);
     startedAgents = await startLocalAgents(journal, folder);
     const local = await connectContext(context);
     try {
-      await awaitDaemons(localProvider(journal.name, folder), local, journal.identity?.nodes ?? [], journal.name, withinMs, say);
+      await awaitDaemons(
+        localProvider(journal.name, folder),
+        local,
+        journal.identity?.nodes ?? [],
+        journal.name,
+        withinMs,
+        reportProgress,
+      );
     } finally {
       local.close();
     }
@@ -48,12 +55,12 @@ export const run: Run = async (call, shell) => {
   // A start may have given machines in a cloud other addresses.
   const connection = await connectContext(await resolveContext(call, shell));
   // Without --timeout the wait goes on for as long as a member makes progress.
-  const index = await awaitCaughtUp(connection, shell.home, withinMs, say, call.duration("timeout") === undefined);
+  const index = await awaitCaughtUp(connection, shell.home, withinMs, reportProgress, call.duration("timeout") === undefined);
   connection.close();
   const agents = await withClusterLock(folder, "cluster start", async () =>
     reconcileLocalAgents(
       connection.context,
-      { ...(await requireJournal(shell.home, journal.name)), withinMs, say },
+      { ...(await requireJournal(shell.home, journal.name)), withinMs, say: reportProgress },
       startedAgents,
     ),
   );
@@ -94,7 +101,7 @@ export async function awaitCaughtUp(
   connection: Connection,
   home: string,
   withinMs: number,
-  say: (text: string) => void,
+  reportProgress: (text: string) => void,
   patient = false,
 ): Promise<number> {
   const progress = new StartProgress(connection);
@@ -104,7 +111,7 @@ export async function awaitCaughtUp(
   };
   let goal: number | null = null;
   const hint = "aether cluster status shows who is behind";
-  return waitFor({ what: "every member has caught up", withinMs, everyMs: 100, say, hint }, async () => {
+  return waitFor({ what: "every member has caught up", withinMs, everyMs: 100, say: reportProgress, hint }, async () => {
     const view = await viewCluster(connection, home);
     await failIfLocalEnded(home, view);
     if (!view.quorum.holds)

@@ -24,8 +24,8 @@ export async function prepareAgents(s: Scaling, call: Invocation, count: number)
   await removeLeft(s, cluster);
   const installed = new Set((await listInstallations(cluster)).map(nodeOf));
   const placed = [...(await readAgents(s)).values()].filter(
-    ({ name, standing, duty }) =>
-      !isMemberName(name) && duty !== "shutting-down" && (standing === "active" || installed.has(name)),
+    ({ name, standing: status, duty }) =>
+      !isMemberName(name) && duty !== "shutting-down" && (status === "active" || installed.has(name)),
   );
   const named = await cluster.unused(call.texts("host"));
   const chosen = await cluster.choose(Math.max(0, count - placed.length), named, "", "agent");
@@ -63,9 +63,9 @@ const listInstallations = async ({ instances }: HostsCluster): Promise<readonly 
 async function removeLeft(s: Scaling, cluster: HostsCluster): Promise<void> {
   const rows = await readAgents(s);
   await sideBySide(await listInstallations(cluster), async (record) => {
-    const standing = rows.get(nodeOf(record))?.standing;
-    if (standing === "active") return;
-    if (standing === "expected" && (await cluster.instances.describe(record)).rawState.startsWith("activ")) return;
+    const status = rows.get(nodeOf(record))?.standing;
+    if (status === "active") return;
+    if (status === "expected" && (await cluster.instances.describe(record)).rawState.startsWith("activ")) return;
     await cluster.vacate(nodeOf(record), ({ id }) => id === record.id);
   });
 }

@@ -112,8 +112,8 @@ export class LocalAgents implements AgentProvisioner {
   async removeLeft(): Promise<void> {
     const [instances, rows] = [await this.#list(), await readAgents(this.#work)];
     const gone = instances.filter(({ name, state }) => {
-      const standing = rows.get(name)?.standing;
-      return standing === "expected" ? state !== "running" : standing !== "active" || state === "deleting";
+      const status = rows.get(name)?.standing;
+      return status === "expected" ? state !== "running" : status !== "active" || state === "deleting";
     });
     await sideBySide(gone, ({ id }) => provider(this.#agentProcesses.compute.delete(id)));
   }

@@ -128,25 +128,28 @@ export async function awaitDaemons(
   nodes: readonly Seed[],
   cluster: string,
   withinMs: number,
-  say: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<void> {
   const silent = new Set(nodes.map((node) => node.name));
   const reasonByNode = new Map<string, string>();
-  await waitFor({ what: "every daemon answers", withinMs, say, hint: `look at their logs in the nodes' folders` }, async () => {
-    const asked = nodes.filter((node) => silent.has(node.name));
-    await Promise.all(
-      asked.map(async (node) => {
-        const why = await whySilent(connection, node.address);
-        if (why === null) silent.delete(node.name);
-        else reasonByNode.set(node.name, why);
-      }),
-    );
-    if (silent.size === 0) return { ready: null };
-    await failIfEnded(cloud, cluster, silent);
-    return {
-      waiting: `waiting for ${[...silent].map((name) => `${name} (${reasonByNode.get(name) ?? "not asked yet"})`).join(", ")}`,
-    };
-  });
+  await waitFor(
+    { what: "every daemon answers", withinMs, say: report, hint: `look at their logs in the nodes' folders` },
+    async () => {
+      const asked = nodes.filter((node) => silent.has(node.name));
+      await Promise.all(
+        asked.map(async (node) => {
+          const why = await whySilent(connection, node.address);
+          if (why === null) silent.delete(node.name);
+          else reasonByNode.set(node.name, why);
+        }),
+      );
+      if (silent.size === 0) return { ready: null };
+      await failIfEnded(cloud, cluster, silent);
+      return {
+        waiting: `waiting for ${[...silent].map((name) => `${name} (${reasonByNode.get(name) ?? "not asked yet"})`).join(", ")}`,
+      };
+    },
+  );
 }
 
 /** There is no use in waiting for a daemon that has ended: fails with its last words. */

@@ -182,17 +182,20 @@ async function startMember(pending: PendingRecovery, context: Context, report: R
   return [null, `${node.name} answers at ${node.address}`];
 }
 
-async function awaitLeadership(pending: PendingRecovery, context: Context, say: Report): Promise<StepOutcome<number>> {
+async function awaitLeadership(pending: PendingRecovery, context: Context, reportProgress: Report): Promise<StepOutcome<number>> {
   const { clusterId, node } = newIdentity(pending);
   const connection = await connectContext(context);
   try {
     const api = connection.member(node.address);
     const hint = "its log tells more: aetherd.log in its folder";
-    const index = await waitFor({ what: `${node.name} leads`, withinMs: pending.withinMs, say, hint }, async () => {
-      const answer = await clientOf(api).health.member();
-      if (answer.cluster.id === clusterId && answer.leader?.member === answer.member) return { ready: answer.applied };
-      return { waiting: `it is ${answer.role}` };
-    });
+    const index = await waitFor(
+      { what: `${node.name} leads`, withinMs: pending.withinMs, say: reportProgress, hint },
+      async () => {
+        const answer = await clientOf(api).health.member();
+        if (answer.cluster.id === clusterId && answer.leader?.member === answer.member) return { ready: answer.applied };
+        return { waiting: `it is ${answer.role}` };
+      },
+    );
     return [index, `entry ${index} is applied`];
   } finally {
     connection.close();

@@ -55,10 +55,10 @@ export const run: Run = async (call, shell) => {
     throw usage("--finalize is a step of its own", "upgrade first, check the cluster, then: aether cluster upgrade --finalize");
   const connection = await connect(call, shell);
   const progress = follow(shell);
-  const say = (text: string): void => progress.say(text);
+  const report = (text: string): void => progress.say(text);
   try {
     const resume = call.switched("dry-run") ? undefined : (seen: ClusterView) => finishRestarts(shell.home, seen);
-    const view = await awaitMembers(connection, shell.home, say, resume);
+    const view = await awaitMembers(connection, shell.home, report, resume);
     progress.end();
     if (call.switched("finalize")) await finalize(call, shell, connection, view);
     else
@@ -67,7 +67,7 @@ export const run: Run = async (call, shell) => {
         shell,
         connection,
         progress,
-        say,
+        say: report,
         view,
         row: await readUpgrade(connection.api, "linearizable"),
         withinMs,
@@ -120,8 +120,8 @@ async function upgrade(u: Upgrading): Promise<void> {
 }
 
 /** The release of `--to`; else that of an unfinished upgrade; else, with `--back`, the one before; else this command's own. */
-async function chooseTarget({ call, shell, connection, say, view, row }: Upgrading): Promise<Target> {
-  const source = new Bundles(connection, shell.env, say);
+async function chooseTarget({ call, shell, connection, say: report, view, row }: Upgrading): Promise<Target> {
+  const source = new Bundles(connection, shell.env, report);
   const named = call.texts("to");
   const resumed = named.length === 0 && !call.switched("back") && row?.state === "running" ? row : null;
   const back = resumed?.back ?? call.switched("back");
@@ -177,7 +177,7 @@ async function routeTo({ call, shell, connection, view }: Upgrading, member: Mem
 }
 
 async function upgradeMembers(u: Upgrading, { to, bundles, back }: Target, hasWork: boolean): Promise<void> {
-  const { connection, shell, view, row, say, withinMs } = u;
+  const { connection, shell, view, row, say: report, withinMs } = u;
   // Nothing goes into the log below the feature level that has these events, or when there is neither work nor an unfinished upgrade.
   const isRecorded = (view.featureLevel ?? 1) >= UpgradeStarted.level && (hasWork || (row !== null && row.state !== "completed"));
   const record = async (command: () => Command): Promise<void> => {
@@ -191,7 +191,7 @@ async function upgradeMembers(u: Upgrading, { to, bundles, back }: Target, hasWo
   await record(() => StartUpgrade.of(view.name, { to: to.id, back }));
   try {
     const order = { bundles, trial: { id: to.id, withinMs, back }, without: awayIn(view) };
-    await roll({ ...order, connection, home: shell.home, routeTo: (member) => routeTo(u, member), say, onUpgraded });
+    await roll({ ...order, connection, home: shell.home, routeTo: (member) => routeTo(u, member), say: report, onUpgraded });
   } catch (error) {
     // A timeout does not stop the upgrade in the log: the next run of the command continues it.
     if (error instanceof Failure && error.code !== exit.notReady)

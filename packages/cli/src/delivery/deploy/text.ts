@@ -83,17 +83,17 @@ function timeLeftText(until: number | null): string {
 /** `live`: a comparison of the two sides that is newer than the one in the log, and is shown in its place. */
 export function statusText(deployment: DeploymentShown, live: Judgement | null, paint: Paint): string {
   const { id, strategy, steps, state, until, since, stable, candidate } = deployment;
-  const judgement = live ?? deployment.judgement;
+  const analysis = live ?? deployment.judgement;
   const left = timeLeftText(until);
   const facts = [
     `${id} ${stateText(deployment)}${isFinal(state) ? ` (${humanDuration(Math.max(0, Date.now() - since))} ago)` : left}`,
     `release   ${releaseText(deployment)}${deployment.from === null ? "" : `, after ${deployment.from}`}`,
     `strategy  ${strategy}: ${stepsText(steps)}`,
-    ...(judgement === null ? [] : [`verdict   ${paintState(judgement.verdict, paint)}: ${judgement.why}`]),
+    ...(analysis === null ? [] : [`verdict   ${paintState(analysis.verdict, paint)}: ${analysis.why}`]),
   ];
   const table = sidesTable(
-    { STABLE: [stable, judgement?.stable], CANDIDATE: [candidate, judgement?.candidate] },
-    judgement?.slowMs ?? null,
+    { STABLE: [stable, analysis?.stable], CANDIDATE: [candidate, analysis?.candidate] },
+    analysis?.slowMs ?? null,
   );
   return `${facts.join("\n")}\n${table === "" ? "" : `\n${table}`}`;
 }

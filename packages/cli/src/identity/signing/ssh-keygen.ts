@@ -24,7 +24,7 @@ export async function signWithKey(
     const words = ["-q", "-Y", "sign", "-n", namespace, "-f", resolve(homePath(key)), file];
     const child = spawn("ssh-keygen", words, { env: shell.env, stdio: ["inherit", "ignore", "pipe"] });
     // It may say that a hardware key waits for a touch.
-    child.stderr.setEncoding("utf8").on("data", (said: string) => shell.err(said));
+    child.stderr.setEncoding("utf8").on("data", (text: string) => shell.err(text));
     const [code] = (await once(child, "close").catch(notStarted)) as [number | null];
     if (code === 0) return await readFile(`${file}.sig`, "utf8");
     const hint =

@@ -56,13 +56,13 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
   const [file, bytes] = [basename(path), await measureUpload(path)];
   const progress = follow(shell);
   const step = shell.errIsTerminal ? 1 : 25;
-  const say = (doing: string, done: number): void => {
+  const report = (doing: string, done: number): void => {
     const percent = Math.floor((100 * done) / bytes / step) * step;
     if (bytes > quietBytes)
       progress.say(`${doing} ${printable(file)} (${bytesText(bytes)})${percent % 100 === 0 ? "" : `: ${percent} %`}`);
   };
   try {
-    say("reading", 0);
+    report("reading", 0);
     const digest = await digestOfFile(path);
     const tenant = await ownTenant(connection.context);
     const proof = tenant === undefined ? {} : { proof: await proofOfFile(path, tenant) };
@@ -78,7 +78,7 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
       bytes,
       tag,
       ...proof,
-      say,
+      say: report,
       read: (offset) => partsOfFile(path, offset),
     });
     return { ...tag, digest, bytes, copies };

@@ -116,12 +116,12 @@ async function writeOutput(
   scratch: string,
   signal: AbortSignal,
   shell: Shell,
-  say: (text: string) => void,
+  reportProgress: (text: string) => void,
 ) {
   const path = join(scratch, name);
-  const tell = (): void => say(`writing ${name}: ${bytesText(statSync(path, { throwIfNoEntry: false })?.size ?? 0)}`);
+  const tell = (): void => reportProgress(`writing ${name}: ${bytesText(statSync(path, { throwIfNoEntry: false })?.size ?? 0)}`);
   const timer = setInterval(tell, shell.errIsTerminal ? 500 : 15_000);
-  say(`writing ${name}`);
+  reportProgress(`writing ${name}`);
   await write(path, signal).finally(() => clearInterval(timer));
 }
 

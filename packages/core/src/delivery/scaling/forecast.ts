@@ -133,14 +133,14 @@ export class Forecast {
       if (at <= minute - horizonMinutes - dayMinutes) this.#losses.delete(at);
       else for (let which = 0; which < sums.length; which++) sums[which] = (sums[which] ?? 0) + (losses[which] ?? 0);
     }
-    const judged = this.#losses.size;
-    const [loss = 0, ...rivals] = sums.map((sum) => sum / Math.max(1, judged));
-    const record = { judged, loss, smoothingLoss: Math.min(...rivals) };
+    const scored = this.#losses.size;
+    const [loss = 0, ...rivals] = sums.map((sum) => sum / Math.max(1, scored));
+    const record = { judged: scored, loss, smoothingLoss: Math.min(...rivals) };
     if (this.#newest === undefined || minute - this.#newest.minute > freshMinutes)
       return { ...record, state: "filling", values: [] };
     const { values } = this.#newest;
     if (values === undefined) return { ...record, state: "failed", values: [] };
-    const isScored = judged >= scoredMin && minute - horizonMinutes - this.#scoredTo <= freshMinutes;
+    const isScored = scored >= scoredMin && minute - horizonMinutes - this.#scoredTo <= freshMinutes;
     if (!isScored) return { ...record, state: "on trial", values };
     return { ...record, state: loss < record.smoothingLoss ? "acting" : "behind", values };
   }

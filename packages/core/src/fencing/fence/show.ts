@@ -28,12 +28,12 @@ export function showFence(world: World, node: string): FenceShown {
   const { row, version = 0 } = world.get(fences, node) ?? {};
   const { state, since, cause, because, requested, hold, trying, rounds, failures, proof, closed } = row ?? never;
   const stranded = strandedOn(world, node);
-  const earlierBox = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
+  const hasEarlierHost = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
   const waiting =
     isOpen(world, node) && state !== "proven"
       ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
       : stranded;
-  const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : describeFence(world, node);
+  const progress = stranded.length > 0 ? strandedProgress(node, hasEarlierHost) : describeFence(world, node);
   // Also once it is closed: the fence of a node that speaks closes right after its proof.
   const runsOn = proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
   const nextTryAt = row === undefined || state === "acting" ? Infinity : nextStartTime(world, node, row);
@@ -64,7 +64,7 @@ export function showFence(world: World, node: string): FenceShown {
     proof,
     closed,
     instances: waiting.map(nameOf),
-    earlierBox,
+    earlierBox: hasEarlierHost,
   };
 }
 

@@ -36,8 +36,8 @@ export function* findPendingHolders(world: World, row: RotationRow, now: number)
       continue;
     yield { kind: "person", name, absent: false, required: name === row.by };
   }
-  for (const standing of ["expected", "active"]) {
-    for (const { id: name, row: agent } of world.by(agents, "standing", standing)) {
+  for (const status of ["expected", "active"]) {
+    for (const { id: name, row: agent } of world.by(agents, "standing", status)) {
       if (hasReceipt(world, row, holderId("agent", name), agent.incarnation)) continue;
       // An agent that is heard may hold a lease, so it is never cut off.
       const absent = agent.key === null || agent.contact === "lost";

@@ -77,14 +77,14 @@ function follow(
   receipt: events.Receipt,
   after: MigrationRow,
 ): readonly DomainEvent[] {
-  const [{ id, row }, said] = [migration, `${role} ${receipt.state}` as const];
+  const [{ id, row }, roleState] = [migration, `${role} ${receipt.state}` as const];
   const source = world.get(placements, row.source.placement)?.row;
   // The log has lost a commit that the target has acted on. No abort could have followed that.
-  if (said === "target resumed" && isInherited(world, row.begun.index) && mayCommitAgain(world, source))
+  if (roleState === "target resumed" && isInherited(world, row.begun.index) && mayCommitAgain(world, source))
     return commit(world, migration, source);
   const obstacle = receiptFault(row[role].node, receipt) ?? findObstacle(world, migration);
   if (obstacle !== null || source === undefined) return abort(world, migration, obstacle ?? "");
-  if (said === "target prepared" && row.phase === "preparing") return [events.MigrationTransferOrdered.of(id, {})];
+  if (roleState === "target prepared" && row.phase === "preparing") return [events.MigrationTransferOrdered.of(id, {})];
   if (row.phase !== "transferring" || after.target.report?.state !== "received") return [];
   if (!row.limits.verify || agreedDigest(after) !== null) return commit(world, migration, source);
   // The source's checksum may come second.

@@ -322,8 +322,8 @@ class Planner {
     if (observation?.state === "failed" || observation?.state === "stopped")
       return remove(`it is ${observation.state} and was never enrolled`);
     if (this.#hasWaited(row, enrolledWithinMs)) return remove(`it was not enrolled within ${enrolledWithinMs / 60_000} minutes`);
-    const look = this.#poll(row, pollEnrollingMs * this.#pace);
-    return look ?? (member === null ? null : { do: "call", call: "enrol", node: id, attempt, instance, address, member });
+    const poll = this.#poll(row, pollEnrollingMs * this.#pace);
+    return poll ?? (member === null ? null : { do: "call", call: "enrol", node: id, attempt, instance, address, member });
   }
 
   #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: CloudInstanceRow): Act | null {

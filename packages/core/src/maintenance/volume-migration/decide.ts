@@ -59,13 +59,13 @@ function decideReceipt(
   command: typeof commands.ReportVolumeMigration.Type,
   { actor, at }: DecideContext,
 ): Decision {
-  const [{ id, stamp, state: said }, agent] = [command, world.get(agents, actor.name)?.row];
+  const [{ id, stamp, state: reported }, agent] = [command, world.get(agents, actor.name)?.row];
   const before = world.get(volumeMigrations, id)?.row;
   if (before === undefined) return nothing;
   const own = agent !== undefined && agentLifecycle(agent) === "active" ? rolesOf(world, before, actor.name) : [];
   if (own.length === 0) return reject("forbidden", `agent ${actor.name} has no part in migration ${id}`);
   const reports = own.flatMap((role) => {
-    const [{ report, isReleased }, state] = [before[role], said[role]];
+    const [{ report, isReleased }, state] = [before[role], reported[role]];
     if (state === undefined || isReleased || !isNewer(stamp, report?.stamp)) return [];
     // After a recovery a side may have released what the rows still have undecided. It must see the decision again.
     if (state.state === "released" && (isUndecided(before.phase) || before.phase === "committed")) return [];
@@ -93,7 +93,7 @@ export function reviewMove(world: World, id: string, row: VolumeMigrationRow, no
   const isDue = now >= (keptUntil(row) ?? Infinity) && rows.every(({ node, driver }) => isShared(driver) || isThere(node));
   if (isDue || rows.length === 0 || (row.source.isReleased && row.phase !== "committed"))
     return [events.VolumeMigrationDiscardOrdered.of(id, {})];
-  return row.phase === "committed" ? judgeVerification(id, row) : [];
+  return row.phase === "committed" ? evaluateVerification(id, row) : [];
 }
 
 const hasLeft = (world: World, row: VolumeMigrationRow, role: MoveRole): boolean =>
@@ -186,7 +186,7 @@ function commit(world: World, id: string, row: VolumeMigrationRow, digest: strin
 }
 
 /** The commit has trusted files' times. Now each side has read every byte. A source that has left has nothing to keep. */
-function judgeVerification(id: string, row: VolumeMigrationRow): readonly DomainEvent[] {
+function evaluateVerification(id: string, row: VolumeMigrationRow): readonly DomainEvent[] {
   const faults = moveRoles.flatMap((role) => {
     const { node, report, isReleased } = row[role];
     if (report?.state === "failed") return `the full verification has failed on ${node}: ${report.why}`;

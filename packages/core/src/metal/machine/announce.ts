@@ -109,15 +109,15 @@ export const enrollmentRules = [
       return decided(tx);
     }),
   ),
-  ReportMachine.decidedBy((world, { id, stamp, state: { facts, ...said } }, context) => {
+  ReportMachine.decidedBy((world, { id, stamp, state: { facts, ...reported } }, context) => {
     const tx = new MachineTx(world, id, context);
     if (world.get(machines, id) === undefined || nodeOf(tx) !== context.actor.name || agentOf(tx)?.revoked !== false)
       return reject("forbidden", `agent ${context.actor.name} may not speak for machine ${id}`);
     const { report, plan } = tx.row;
     if (!isNewer(stamp, report?.stamp)) return reject("stale", `machine ${id} has sent a newer receipt`);
     // A report that differs only in its stamp is not recorded, unless it is of another boot or an inspection waits for it.
-    if (tx.row.inspecting || !isSameJson({ ...report, stamp: report?.stamp.boot }, { ...said, stamp: stamp.boot }))
-      tx.add(events.MachineSystemReported.of(id, { stamp, ...said }));
+    if (tx.row.inspecting || !isSameJson({ ...report, stamp: report?.stamp.boot }, { ...reported, stamp: stamp.boot }))
+      tx.add(events.MachineSystemReported.of(id, { stamp, ...reported }));
     // The installer's receipt was lost, and the running system proves as much.
     if (tx.row.phase === "installing" && plan?.action === "install") {
       const system = { profile: plan.profile, digest: systemDigest(plan.system), plan: plan.digest };

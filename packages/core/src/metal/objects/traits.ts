@@ -48,8 +48,8 @@ const number = trait(condition("number"), "number");
 
 /** Reads the words that OpenStack Ironic accepts for true and false. Anything else is returned as it is. */
 const parseBoolean = (written: unknown): unknown => {
-  const said = typeof written === "string" || typeof written === "number" ? String(written).trim() : "";
-  return /^(?:1|t|true|on|y|yes)$/i.test(said) || (/^(?:0|f|false|off|n|no)$/i.test(said) ? false : written);
+  const trimmed = typeof written === "string" || typeof written === "number" ? String(written).trim() : "";
+  return /^(?:1|t|true|on|y|yes)$/i.test(trimmed) || (/^(?:0|f|false|off|n|no)$/i.test(trimmed) ? false : written);
 };
 const flag = trait({ ...truth, json: { type: ["boolean", "string", "integer"] }, read: parseBoolean }, "text");
 

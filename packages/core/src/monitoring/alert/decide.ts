@@ -43,11 +43,11 @@ export const alertRules = [
 const matching = (world: World, pattern: string) => firingAlerts(world).filter(({ id }) => matches(pattern, id));
 
 function makeFiring(world: World, id: string, wanted: Firing, noun: string, patterns: readonly string[]): readonly DomainEvent[] {
-  const [row, said, { subjects }] = [firingRow(world, id), statementOf(wanted), wanted];
+  const [row, statement, { subjects }] = [firingRow(world, id), statementOf(wanted), wanted];
   if (row === undefined)
     return [
       events.AlertRaised.of(id, {
-        ...said,
+        ...statement,
         noun,
         silenced: isCovered(patterns, id),
         ...(subjects && { subjects: subjects.toSorted() }),
@@ -55,8 +55,8 @@ function makeFiring(world: World, id: string, wanted: Firing, noun: string, patt
     ];
   const [before, after] = [new Set(row.subjects), new Set(subjects)];
   const [added, removed] = [[...after].filter((one) => !before.has(one)), row.subjects.filter((one) => !after.has(one))];
-  if (added.length + removed.length > 0) return [events.AlertChanged.of(id, { ...said, added, removed })];
-  return isSameJson(statementOf(row), said) ? [] : [events.AlertChanged.of(id, said)];
+  if (added.length + removed.length > 0) return [events.AlertChanged.of(id, { ...statement, added, removed })];
+  return isSameJson(statementOf(row), statement) ? [] : [events.AlertChanged.of(id, statement)];
 }
 
 export const silenceRules = [

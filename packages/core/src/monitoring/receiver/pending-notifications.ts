@@ -39,8 +39,8 @@ function partDeliveryStatus({ spec, created, delivered }: ReceiverRow, { row }: 
   if (row.resolved === null && reaches(row.audible)) {
     if (row.silenced) return { is: "open" };
     const untold = [row.news, ...row.moves.filter(({ added }) => added.length > 0)].filter(({ index }) => index > toldUpTo);
-    const news = untold.find(({ severity }) => reaches(severity));
-    if (news !== undefined) return { is: "firing", at: news.at };
+    const change = untold.find(({ severity }) => reaches(severity));
+    if (change !== undefined) return { is: "firing", at: change.at };
     return { is: row.acknowledged === null && reaches(row.severity) ? "unanswered" : "open" };
   }
   // It may fire again by now, silenced or below what this receiver wants.
@@ -61,13 +61,13 @@ export function groupsFor(world: World, receiver: ReceiverRow, isReminderDue: bo
   const statuses = [...world.all(alerts)]
     .flatMap((alert) => wantedPart(receiver, alert) ?? [])
     .flatMap((alert) => {
-      const standing = partDeliveryStatus(receiver, alert);
-      return standing === null ? [] : { alert, standing };
+      const delivery = partDeliveryStatus(receiver, alert);
+      return delivery === null ? [] : { alert, delivery };
     })
     .toSorted((a, b) => order(a.alert, b.alert));
-  if (!isReminderDue && !statuses.some(({ standing }) => "at" in standing)) return [];
+  if (!isReminderDue && !statuses.some(({ delivery }) => "at" in delivery)) return [];
   const byRule = [...Map.groupBy(statuses, ({ alert }) => ruleOf(alert.id))].filter(([, all]) =>
-    all.some(({ standing }) => standing.is !== "open"),
+    all.some(({ delivery }) => delivery.is !== "open"),
   );
   return byRule.map(([rule, all]) => buildGroup(rule, all, byRule.length > groupsInFull ? 1 : alertsListed));
 }
@@ -79,18 +79,18 @@ const order = (a: Alert, b: Alert): number =>
 
 const subjectsOf = ({ id, row }: Alert): readonly string[] => (row.subjects.length > 0 ? row.subjects : [subjectOf(id)]);
 
-function buildGroup(rule: string, all: readonly { alert: Alert; standing: DeliveryStatus }[], listed: number): Group {
+function buildGroup(rule: string, all: readonly { alert: Alert; delivery: DeliveryStatus }[], listed: number): Group {
   const part = <T>(is: DeliveryStatus["is"], show: (alert: Alert, status: DeliveryStatus) => T) => {
-    const found = all.filter(({ standing }) => standing.is === is);
+    const found = all.filter(({ delivery }) => delivery.is === is);
     const subjects = found.flatMap(({ alert }) => subjectsOf(alert));
     return {
       count: subjects.length,
       subjects: subjects.slice(0, listed === 1 ? alertsListed : subjectsListed),
-      alerts: found.slice(0, listed).map(({ alert, standing }) => show(alert, standing)),
+      alerts: found.slice(0, listed).map(({ alert, delivery }) => show(alert, delivery)),
     };
   };
   const firing = ({ id, row: { summary, since, severity, next } }: Alert) => ({ id, summary, since, severity, next });
-  const open = all.filter(({ standing }) => standing.is !== "resolved");
+  const open = all.filter(({ delivery }) => delivery.is !== "resolved");
   return {
     rule,
     severity: (open.length > 0 ? open : all).some(({ alert }) => alert.row.severity === "critical") ? "critical" : "warning",

@@ -21,27 +21,27 @@ export function backupFault(error: unknown, dir: string): BackupFaultText {
   const why = chain.length === 0 ? String(error) : chain.map(({ message }) => message).join(": ");
   const codes = chain.map((each) => (each as NodeJS.ErrnoException).code ?? each.name);
   const known = hints.find((hint) => hint.codes.some((code) => codes.includes(code)));
-  return { why: shortened(why), hint: (known?.say(dir) ?? "it is tried again by itself").slice(0, charsMax) };
+  return { why: shortened(why), hint: (known?.hint(dir) ?? "it is tried again by itself").slice(0, charsMax) };
 }
 
-const hints: readonly { readonly codes: readonly string[]; readonly say: (dir: string) => string }[] = [
+const hints: readonly { readonly codes: readonly string[]; readonly hint: (dir: string) => string }[] = [
   {
     codes: ["ENOSPC", "EDQUOT"],
-    say: (dir) =>
+    hint: (dir) =>
       `the disk is full: free some space where ${dir} lies, or give [backup] path a larger one; it is tried again by itself`,
   },
-  { codes: ["EROFS"], say: (dir) => `${dir} is mounted read-only: mend that; it is tried again by itself` },
+  { codes: ["EROFS"], hint: (dir) => `${dir} is mounted read-only: mend that; it is tried again by itself` },
   {
     codes: ["EACCES", "EPERM"],
-    say: (dir) => `the user that aetherd runs as must own ${dir} and all that is in it; it is tried again by itself`,
+    hint: (dir) => `the user that aetherd runs as must own ${dir} and all that is in it; it is tried again by itself`,
   },
   {
     codes: ["ObjectDamaged", "BackupFault"],
-    say: (dir) =>
+    hint: (dir) =>
       `aether backup verify names what is damaged in ${dir}; moved away, it comes again from another member, or starts empty where none has it`,
   },
   {
     codes: ["BranchMoved"],
-    say: (dir) => `somebody else writes to ${dir}: nobody but this member may; it is tried again by itself`,
+    hint: (dir) => `somebody else writes to ${dir}: nobody but this member may; it is tried again by itself`,
   },
 ];

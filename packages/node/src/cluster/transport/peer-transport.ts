@@ -122,7 +122,13 @@ class MutualTlsTransport implements PeerTransport {
         this.#inbound.outlive(id, current);
       },
     });
-    const judge: HelloContext = { cluster: o.clusterId, self: o.self.id, standing: o.standing, level: o.level, incarnations };
+    const helloContext: HelloContext = {
+      cluster: o.clusterId,
+      self: o.self.id,
+      standing: o.standing,
+      level: o.level,
+      incarnations,
+    };
     const { id: from, ...self } = o.self;
     const hello = { cluster: o.clusterId, from, ...self };
     const isRevoked = o.isRevoked ?? (() => false);
@@ -131,7 +137,7 @@ class MutualTlsTransport implements PeerTransport {
     const tls = clientTls(o.tls, { clusterId: o.clusterId, isRevoked });
     const slots = new DialSlots(limits.dialsAtOnce);
     const now = monotonic;
-    this.#context = { judge, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
+    this.#context = { judge: helloContext, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
     this.#receiver = new SnapshotReceiver({
       store: o.snapshots,
       backlogMax: limits.snapshotWindow + 2,
@@ -139,7 +145,7 @@ class MutualTlsTransport implements PeerTransport {
       onFailed: (peer, meta, why) => o.onEvent?.({ e: "snapshotFailed", peer, index: meta.id.index, why }),
     });
     this.#inbound = new Inbound({
-      judge,
+      judge: helloContext,
       hello,
       limits,
       now,

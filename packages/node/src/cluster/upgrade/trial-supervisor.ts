@@ -9,7 +9,7 @@ import { startOnTrial, type TrialProcess } from "./trial-process.ts";
 /** `open`: the trial goes on while there is time. `differs`: a member has computed another state. */
 export type Verdict = { readonly v: "passed" } | { readonly v: "open" | "failed" | "differs"; readonly why: string };
 
-export interface TrialJudge {
+export interface TrialEvaluator {
   look(): Promise<Verdict>;
   /** Whether the child, which has passed, may be stopped now. */
   canBeSpared(): Promise<boolean>;
@@ -20,7 +20,7 @@ export interface Supervision {
   readonly folder: ReleaseFolder;
   /** Of the release on trial. Null when its files are gone. */
   readonly commandLine: CommandLine | null;
-  readonly judge: TrialJudge;
+  readonly judge: TrialEvaluator;
   readonly log: Log;
   /** The node is asked to stop. */
   readonly stopped: AbortSignal;

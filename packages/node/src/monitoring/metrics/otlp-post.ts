@@ -20,8 +20,8 @@ export async function postOtlp(
     "content-type": "application/json",
     "content-encoding": "gzip",
   };
-  const { status, body: said } = await exchange(url, { method: "POST", headers, body, ca, signal, ...answerLimits });
+  const { status, body: answer } = await exchange(url, { method: "POST", headers, body, ca, signal, ...answerLimits });
   if (status < 200 || status > 299) throw new Error(`it answers ${status} ${STATUS_CODES[status] ?? ""}`.trim());
-  const rejected = Number(/"rejectedDataPoints"\s*:\s*"?(\d+)/.exec(said.toString())?.[1] ?? 0);
+  const rejected = Number(/"rejectedDataPoints"\s*:\s*"?(\d+)/.exec(answer.toString())?.[1] ?? 0);
   if (rejected > 0) throw new Error(`it has rejected ${rejected} data points`);
 }

@@ -131,16 +131,16 @@ export class LiveOverview {
 
   async #step(view: OverviewBuilder): Promise<void> {
     const { store } = this.#p;
-    const [before, changed, index, sight] = [this.#state, this.#changed, store.applied, this.#p.sight()];
+    const [before, changed, index, observation] = [this.#state, this.#changed, store.applied, this.#p.sight()];
     this.#changed = new Set();
-    const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(sight) === this.#observation;
+    const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(observation) === this.#observation;
     if (isQuiet) return this.#send({}, index);
-    this.#observation = JSON.stringify(sight);
-    const { nodes, removedNodes } = await readTurns.run(view.update(changed, sight.unheard));
+    this.#observation = JSON.stringify(observation);
+    const { nodes, removedNodes } = await readTurns.run(view.update(changed, observation.unheard));
     const entries = await newestEntries(store, before?.index ?? 0, index);
     // The overview was stopped while this step waited.
     if (this.#run?.view !== view) return;
-    const parts = differing(before, view.parts({ member: sight.member, index, sight }));
+    const parts = differing(before, view.parts({ member: observation.member, index, sight: observation }));
     this.#state = { ...before, ...parts, index, entries: [...(before?.entries ?? []), ...entries].slice(-entriesKept) } as State;
     if (nodes.length + removedNodes.length > 0) this.#nodesJson = null;
     const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))];
@@ -149,11 +149,11 @@ export class LiveOverview {
     this.#send({ ...parts, ...Object.fromEntries(lists) }, index);
   }
 
-  #send(news: Partial<Changes>, index: number): void {
+  #send(update: Partial<Changes>, index: number): void {
     const now = performance.now();
     // When nothing changed, an empty line of changes is the heartbeat. It goes out early, because this runs only once in `gapMs`.
-    const isDue = Object.keys(news).length > 0 || now - this.#sentAt >= heartbeatMs - 2 * this.#limits.gapMs;
-    const line = isDue ? Buffer.from(`${JSON.stringify({ t: "changes", index, now: this.#p.clock(), ...news })}\n`) : null;
+    const isDue = Object.keys(update).length > 0 || now - this.#sentAt >= heartbeatMs - 2 * this.#limits.gapMs;
+    const line = isDue ? Buffer.from(`${JSON.stringify({ t: "changes", index, now: this.#p.clock(), ...update })}\n`) : null;
     if (isDue) this.#sentAt = now;
     for (const [out, reader] of this.#readers) {
       if (out.writableLength > this.#limits.waitingBytesMax) reader.behindSince ??= now;

@@ -33,14 +33,19 @@ export class Deployments {
   }
 
   /** Builds the work of one process of a host's agent: that of the workloads, and an entrance beside it. The host keeps its proxy. */
-  readonly workOf = (box: SimHost, host: WorkHost, equip?: Equip, checkInstance?: EntrancePorts["checkInstance"]): HostWork => {
-    const { work, topics } = this.#workloads.workOf(box, host, equip);
-    const proxy = this.proxies.find((each) => each.box === box) ?? new Proxy(this.#scene, box);
+  readonly workOf = (
+    simHost: SimHost,
+    host: WorkHost,
+    equip?: Equip,
+    checkInstance?: EntrancePorts["checkInstance"],
+  ): HostWork => {
+    const { work, topics } = this.#workloads.workOf(simHost, host, equip);
+    const proxy = this.proxies.find((each) => each.simHost === simHost) ?? new Proxy(this.#scene, simHost);
     if (!this.proxies.includes(proxy)) this.proxies.push(proxy);
     const address = () => Promise.resolve("192.0.2.1");
     const entrance = new Entrance({
       ...host,
-      node: box.name,
+      node: simHost.name,
       proxy: proxy.portFor(host),
       address,
       ...(checkInstance && {
@@ -87,8 +92,8 @@ export class Deployments {
     const { cluster, rows } = this.#scene;
     await must("every deployment ends, and one release serves", () => {
       // Meanwhile it acts as the operator: it gives up nodes whose host is gone, and decides the deployments that wait for a person.
-      for (const { id, row } of this.#scene.boxRows)
-        if (!row.left && !this.#workloads.machines.some(({ box }) => !box.retired && box.key === row.key))
+      for (const { id, row } of this.#scene.agentRows)
+        if (!row.left && !this.#workloads.machines.some(({ simHost }) => !simHost.retired && simHost.key === row.key))
           cluster.order(giveUp(id));
       const open = serviceNames.flatMap((name) => deploymentsOf(rows, name, "open"));
       for (const { id, row } of open) {
@@ -126,7 +131,7 @@ export class Deployments {
       .filter(
         ({ serves, routings: own }) => serves && idsOf(own[name]?.sides.flatMap(({ instances }) => instances) ?? []) !== ids,
       )
-      .map(({ box }) => `${box.label} does not route to ${ids}`);
+      .map(({ simHost }) => `${simHost.label} does not route to ${ids}`);
   }
 
   /** Sometimes kills the leader shortly after a deployment has advanced. */

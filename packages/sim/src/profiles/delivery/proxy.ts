@@ -17,7 +17,7 @@ export const instancesOf = (routing: Routing | undefined): readonly string[] =>
 
 /** It survives its agent's process, but ends with the host's boot or at the deadline that the agent last set (`until`). */
 export class Proxy {
-  readonly box: SimHost;
+  readonly simHost: SimHost;
   /** The addresses that have refused a check of its entrance. */
   readonly refused = new Set<string>();
   readonly #scene: Scene;
@@ -33,12 +33,12 @@ export class Proxy {
   /** It had no deadline when it crashed. */
   #crashedLasting = false;
 
-  constructor(scene: Scene, box: SimHost) {
-    [this.#scene, this.box, this.#draw] = [scene, box, scene.cluster.stream(`deployments/proxy ${box.label}`)];
+  constructor(scene: Scene, simHost: SimHost) {
+    [this.#scene, this.simHost, this.#draw] = [scene, simHost, scene.cluster.stream(`deployments/proxy ${simHost.label}`)];
   }
 
   get serves(): boolean {
-    return this.#run?.boot === this.box.boot && this.box.now() < this.#run.until;
+    return this.#run?.boot === this.simHost.boot && this.simHost.now() < this.#run.until;
   }
 
   /**
@@ -65,7 +65,7 @@ export class Proxy {
   }
 
   crash(): void {
-    this.box.tell("its proxy crashes");
+    this.simHost.tell("its proxy crashes");
     this.#scene.count("proxyCrashes");
     this.#crashedLasting = this.lasts;
     this.#run = null;
@@ -85,8 +85,8 @@ export class Proxy {
         await wait();
         this.#counts.clear();
         this.#crashedLasting = false;
-        this.#run = { boot: this.box.boot, series: String(this.#scene.count("proxyStarts")), until };
-        [this.#routings, this.#open, this.#countedAt] = [table.routings, [], this.box.now()];
+        this.#run = { boot: this.simHost.boot, series: String(this.#scene.count("proxyStarts")), until };
+        [this.#routings, this.#open, this.#countedAt] = [table.routings, [], this.simHost.now()];
       },
       renew: (until) => void (this.serves && this.#run !== null && (this.#run.until = until)),
       stop: async () => void (this.#run = null),
@@ -106,7 +106,7 @@ export class Proxy {
 
   #draining(): readonly Draining[] {
     return this.serves
-      ? this.#open.filter(({ endsAt }) => this.box.now() < endsAt).map(({ endsAt: _endsAt, ...open }) => open)
+      ? this.#open.filter(({ endsAt }) => this.simHost.now() < endsAt).map(({ endsAt: _endsAt, ...open }) => open)
       : [];
   }
 
@@ -120,7 +120,7 @@ export class Proxy {
           instance,
           requests: 1,
           connections: 0,
-          endsAt: this.box.now() + this.#draw.pick([0, 300, 2_000, Infinity]),
+          endsAt: this.simHost.now() + this.#draw.pick([0, 300, 2_000, Infinity]),
         });
     this.#routings = routings;
   }
@@ -130,7 +130,7 @@ export class Proxy {
    * routing add up to 10,000. Half of the requests fail if a side's release has the variable FAULT.
    */
   #countTraffic(): readonly SideReading[] {
-    const elapsed = this.box.now() - this.#countedAt;
+    const elapsed = this.simHost.now() - this.#countedAt;
     this.#countedAt += elapsed;
     for (const [routing, { sides }] of Object.entries(this.routings))
       for (const { name: side, weight, instances } of sides) {

@@ -32,9 +32,9 @@ export class DeploymentRules {
       if (event.type === "DeploymentAdvanced") this.#advanced(event);
     }
     for (const proxy of this.#proxies) {
-      const { box, inUse } = proxy;
+      const { simHost, inUse } = proxy;
       const stopped = inUse.find((id) => this.#stopped.get(id)?.includes(proxy));
-      hold(stopped === undefined, "no proxy uses an instance that was ordered to stop", () => `${box.label} uses ${stopped}`);
+      hold(stopped === undefined, "no proxy uses an instance that was ordered to stop", () => `${simHost.label} uses ${stopped}`);
     }
   }
 
@@ -59,8 +59,8 @@ export class DeploymentRules {
   #awaited(): readonly Proxy[] {
     const { rows } = this.#scene;
     const live = liveEntrances(rows);
-    const hasName = ({ name, boot }: Proxy["box"]): boolean => rows.get(agents, name)?.row.report?.stamp.boot === boot;
-    return this.#proxies.filter(({ box, lasts }) => !lasts || (live.includes(box.name) && hasName(box)));
+    const hasName = ({ name, boot }: Proxy["simHost"]): boolean => rows.get(agents, name)?.row.report?.stamp.boot === boot;
+    return this.#proxies.filter(({ simHost, lasts }) => !lasts || (live.includes(simHost.name) && hasName(simHost)));
   }
 
   #routed(instances: readonly string[]): void {
@@ -85,7 +85,7 @@ export class DeploymentRules {
     }
     if (trigger !== "routing-confirmed") return;
     const stored = rows.get(routings, service)?.row.routing.sides;
-    for (const { box, serves, routings: own, refused } of this.#awaited()) {
+    for (const { simHost, serves, routings: own, refused } of this.#awaited()) {
       const listed = instancesOf(own[service]);
       // An entrance without a lease takes out the instances that fail its own checks.
       const expected = stored?.map((side) => ({
@@ -93,7 +93,7 @@ export class DeploymentRules {
         instances: side.instances.filter((one) => listed.includes(one.id) || !refused.has(`${one.host}:${one.port}`)),
       }));
       const isSame = JSON.stringify(own[service]?.sides) === JSON.stringify(expected);
-      hold(!serves || isSame, "a confirmed split is in every proxy", () => `${box.label} is behind ${id}`);
+      hold(!serves || isSame, "a confirmed split is in every proxy", () => `${simHost.label} is behind ${id}`);
     }
   }
 }

@@ -7,21 +7,21 @@ import type { Machine } from "../workloads/machine.ts";
 type Silence = (machine: Machine, scene: Scene) => () => void;
 
 const silences: Readonly<Record<string, Silence>> = {
-  hungAgent: ({ box }) => box.hang(),
-  deadAgent: ({ box }) => {
-    box.kill();
-    return () => box.start();
+  hungAgent: ({ simHost }) => simHost.hang(),
+  deadAgent: ({ simHost }) => {
+    simHost.kill();
+    return () => simHost.start();
   },
-  powerLoss: ({ box }) => {
-    box.powerOff();
-    return () => box.start();
+  powerLoss: ({ simHost }) => {
+    simHost.powerOff();
+    return () => simHost.start();
   },
   stuckDeadman: (machine) => {
     machine.deadman.isStuck = true;
-    return machine.box.hang();
+    return machine.simHost.hang();
   },
   pausedMachine: (machine, scene) => {
-    const [{ kernel }, wake] = [machine.box, machine.box.hang()];
+    const [{ kernel }, wake] = [machine.simHost, machine.simHost.hang()];
     kernel.paused = true;
     return () => {
       scene.cluster.world.resume(kernel);
@@ -34,14 +34,14 @@ const silences: Readonly<Record<string, Silence>> = {
 export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonly Machine[]): () => void {
   const { cluster } = scene;
   const [draw, lasting] = [cluster.stream("fences/silences"), new Array<() => void>()];
-  const exposed = () => machines.filter(({ box }) => !box.spared && box.process?.paused === false);
+  const exposed = () => machines.filter(({ simHost }) => !simHost.spared && simHost.process?.paused === false);
   scene.repeat("silences", plan.silencesPerS, () => {
     const busy = exposed().filter(({ programs }) => programs.singletons.length > 0);
     if (busy.length === 0) return;
     const machine = draw.pick(busy);
     const [kind, silence] = draw.pick(Object.entries(silences).filter(([name]) => mayBefall(machine, name)));
     scene.count(kind);
-    machine.box.tell(`falls silent: ${kind}`);
+    machine.simHost.tell(`falls silent: ${kind}`);
     const end = silence(machine, scene);
     if (draw.chance(0.3)) lasting.push(end);
     else scene.beforeEnd(draw.between(8_000, draw.pick([25_000, 80_000])), end);
@@ -49,9 +49,9 @@ export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonl
   scene.repeat("mass silences", plan.massSilencesPerS, () => {
     const [share, ms] = [draw.between(0.4, 1), draw.between(12_000, 45_000)];
     scene.count("massSilences");
-    for (const { box } of exposed().filter(() => draw.chance(share))) {
-      box.tell("is cut off with others");
-      box.cutUntil.in = box.cutUntil.out = Math.min(cluster.world.now + ms + draw.around(3_000), cluster.faultsEndAt);
+    for (const { simHost } of exposed().filter(() => draw.chance(share))) {
+      simHost.tell("is cut off with others");
+      simHost.cutUntil.in = simHost.cutUntil.out = Math.min(cluster.world.now + ms + draw.around(3_000), cluster.faultsEndAt);
     }
   });
   return () => lasting.splice(0).forEach((end) => end());

@@ -44,7 +44,9 @@ export class FenceDevices {
       new Promise<void>((resume) => scene.cluster.world.after(ms, process, "switch", resume));
     const drawn = scene.hasFaults && draw.chance(this.#plan.switchFaults) ? draw.pick(faults) : "sound";
     // A false reading can deceive only where a machine with power is silent.
-    const hangs = this.#machines.some(({ box }) => box.name === node && box.isOn && box.process?.paused !== false);
+    const hangs = this.#machines.some(
+      ({ simHost }) => simHost.name === node && simHost.isOn && simHost.process?.paused !== false,
+    );
     const fault = hangs && scene.hasFaults && this.#plan.switchFaults > 0 && draw.chance(0.4) ? "falseOff" : drawn;
     scene.count(`switch.${fault}`);
     const timeOut = (): Promise<never> => wait(5_000).then(() => Promise.reject(new Error("the switch does not answer")));
@@ -77,18 +79,18 @@ export class FenceDevices {
   #loadOf(node: string, level: PowerFenceLevel): Load | undefined {
     const member = this.#scene.cluster.nodes.find(({ name }) => name === node);
     if (member !== undefined) return { isOn: () => member.isOn, cut: () => this.#cutMember(member) };
-    const box = this.#machines.find((one) => level.type === "redfish" && level.url === bmcOf(one.box).url)?.box;
-    return box && { isOn: () => box.isOn, cut: () => this.#cutHostPower(box) };
+    const simHost = this.#machines.find((one) => level.type === "redfish" && level.url === bmcOf(one.simHost).url)?.simHost;
+    return simHost && { isOn: () => simHost.isOn, cut: () => this.#cutHostPower(simHost) };
   }
 
-  #cutHostPower(box: SimHost): void {
-    if (!box.isOn) return;
+  #cutHostPower(simHost: SimHost): void {
+    if (!simHost.isOn) return;
     const comesBack = this.#scene.hasFaults && this.#draw.chance(this.#plan.comebacks);
     this.#scene.count(comesBack ? "comebacks" : "powerOffs");
-    box.tell("is switched off");
-    box.powerOff();
+    simHost.tell("is switched off");
+    simHost.powerOff();
     if (this.#scene.hasFaults)
-      box.at(comesBack ? this.#draw.between(0, 7_000) : this.#draw.between(10_000, 40_000), () => box.start());
+      simHost.at(comesBack ? this.#draw.between(0, 7_000) : this.#draw.between(10_000, 40_000), () => simHost.start());
   }
 
   /** After the faults all members must run. */

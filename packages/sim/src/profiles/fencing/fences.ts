@@ -56,7 +56,7 @@ export class Fences {
   }
 
   #keepUp(): void {
-    for (const { box } of this.#machines) box.start();
+    for (const { simHost } of this.#machines) simHost.start();
     this.#operator.attend();
     this.#scene.cluster.world.after(3_000, null, "upkeep", () => this.#keepUp());
   }
@@ -65,7 +65,7 @@ export class Fences {
   #open(): readonly string[] {
     const { rows } = this.#scene;
     return [...rows.all(fences)]
-      .filter(({ id, row }) => row.incarnation === null || findMachine(rows, this.#machines, id)?.box.retired === false)
+      .filter(({ id, row }) => row.incarnation === null || findMachine(rows, this.#machines, id)?.simHost.retired === false)
       .flatMap(({ id, row }) => (row.state === "closed" ? [] : `that of ${id} is ${row.state}`));
   }
 

@@ -38,7 +38,7 @@ export class FenceOperator {
       },
     ];
     scene.repeat("fence orders", ordersPerS, () => {
-      const all = this.#machines.flatMap(({ box }) => (box.spared ? [] : box.name));
+      const all = this.#machines.flatMap(({ simHost }) => (simHost.spared ? [] : simHost.name));
       const open = all.filter((node) => this.#stateOf(node) !== "closed");
       if (all.length > 0) draw.pick(orders)(draw.pick(open.length > 0 && draw.chance(0.6) ? open : all));
     });
@@ -51,7 +51,7 @@ export class FenceOperator {
   declareLevels(node: string): void {
     const [{ cluster }, machine] = [this.#scene, this.#machineOf(node)];
     if (machine === undefined) return;
-    const [bmc, deadBmc] = [bmcOf(machine.box), bmcOf({ label: `nobody-${node}` })];
+    const [bmc, deadBmc] = [bmcOf(machine.simHost), bmcOf({ label: `nobody-${node}` })];
     const choices: readonly (readonly FenceLevel[] | null)[] = [
       [bmc],
       [deadBmc, bmc],
@@ -77,10 +77,10 @@ export class FenceOperator {
     const { rows, cluster } = this.#scene;
     const isPending = (node: string): boolean => ["requested", "acting", "unproven"].includes(this.#stateOf(node));
     for (const { name } of cluster.nodes) if (isPending(name)) cluster.order(CancelFence.of(name, because));
-    return this.#scene.boxRows.flatMap(({ id, row }) => {
+    return this.#scene.agentRows.flatMap(({ id, row }) => {
       // Placements of an earlier host of this name have not ended.
       const wasReplaced = placed(rows, { node: id, ended: null }).some(({ incarnation }) => incarnation !== row.incarnation);
-      const isDown = this.#machineOf(id)?.box.process?.paused !== false;
+      const isDown = this.#machineOf(id)?.simHost.process?.paused !== false;
       const needsProof = wasReplaced || isPending(id) || (isDown && strandedOn(rows, id).length > 0);
       if (!needsProof) return [];
       // The fence will not get further by itself: it is over, a guard holds it back, or no level can prove it. What is left after a proof
@@ -97,11 +97,11 @@ export class FenceOperator {
   /** Powers off every host with this node name that is silent or was replaced, and then confirms the fence. */
   #confirm(node: string): void {
     const row = this.#scene.rows.get(agents, node)?.row;
-    for (const { box } of this.#machines) {
-      if (box.name !== node || !box.isOn || (box.key === row?.key && !isSilent(row))) continue;
-      box.tell("is unplugged");
-      box.powerOff();
-      if (this.#scene.hasFaults) box.at(this.#draw.between(5_000, 40_000), () => box.start());
+    for (const { simHost } of this.#machines) {
+      if (simHost.name !== node || !simHost.isOn || (simHost.key === row?.key && !isSilent(row))) continue;
+      simHost.tell("is unplugged");
+      simHost.powerOff();
+      if (this.#scene.hasFaults) simHost.at(this.#draw.between(5_000, 40_000), () => simHost.start());
     }
     this.#scene.cluster.order(ConfirmFence.of(node, because));
   }
@@ -112,8 +112,8 @@ export class FenceOperator {
     if (machine === undefined) return false;
     const [declared, agent] = [rows.get(fencings, node)?.row, rows.get(agents, node)?.row];
     const hasWatchdog = machine.watchdog?.virtual === false && agent?.report !== null && agent?.vacated === false;
-    const levels = (declared?.key === machine.box.key ? declared.levels : null) ?? [byWatchdog];
-    return levels.some((level) => (level.type === "redfish" ? level.url === bmcOf(machine.box).url : hasWatchdog));
+    const levels = (declared?.key === machine.simHost.key ? declared.levels : null) ?? [byWatchdog];
+    return levels.some((level) => (level.type === "redfish" ? level.url === bmcOf(machine.simHost).url : hasWatchdog));
   }
 
   #stateOf(node: string): string {

@@ -63,9 +63,9 @@ export class FenceRules {
     hold(singletons.length === 0, "a proof is true", () => `${node} is proven by ${by}, and has ${idsOf(singletons)}`);
     const wasOff = boot === undefined || boot !== this.#poweredBoot(node);
     hold(by !== "redfish" || wasOff, "a proof is true", () => `${node} has had power all the time`);
-    const { box, watchdog } = this.#machineOf(node) ?? {};
-    if (by !== "lease" || box === undefined) return;
-    const leftMs = box.jobs.leaseUntil + stopMs + (watchdog?.timeoutMs ?? 0) - box.now();
+    const { simHost, watchdog } = this.#machineOf(node) ?? {};
+    if (by !== "lease" || simHost === undefined) return;
+    const leftMs = simHost.jobs.leaseUntil + stopMs + (watchdog?.timeoutMs ?? 0) - simHost.now();
     hold(leftMs <= 0, "a proof is true", () => `the watchdog of ${node} has ${leftMs.toFixed(0)} ms left`);
     hold(watchdog?.virtual === false, "a proof is true", () => `${node} has no hardware watchdog`);
   }
@@ -79,8 +79,8 @@ export class FenceRules {
   }
 
   #poweredBoot(node: string): string | undefined {
-    const box = this.#machineOf(node)?.box;
-    return box?.isOn === true ? box.boot : undefined;
+    const simHost = this.#machineOf(node)?.simHost;
+    return simHost?.isOn === true ? simHost.boot : undefined;
   }
 
   #machineOf(node: string): Machine | undefined {

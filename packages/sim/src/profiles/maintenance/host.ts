@@ -34,7 +34,7 @@ const never = new Promise<never>(() => undefined);
 const named = (id: string) => ({ id, label: id.slice(0, 12) });
 
 export class Host implements HostSystem {
-  readonly box: SimHost;
+  readonly simHost: SimHost;
   /** The member that goes down with it. */
   readonly member: SimNode | undefined;
   /** The id of the system that it boots unless a trial is armed. */
@@ -58,15 +58,15 @@ export class Host implements HostSystem {
   #hasAgent = true;
 
   /** In its first boot. */
-  constructor(box: SimHost, p: HostParts) {
-    [this.box, this.#p, this.#draw] = [box, p, p.scene.cluster.stream(`rollouts/host ${box.label}`)];
-    this.member = p.scene.cluster.nodes.find(({ name }) => name === box.name);
-    box.system = this;
+  constructor(simHost: SimHost, p: HostParts) {
+    [this.simHost, this.#p, this.#draw] = [simHost, p, p.scene.cluster.stream(`rollouts/host ${simHost.label}`)];
+    this.member = p.scene.cluster.nodes.find(({ name }) => name === simHost.name);
+    simHost.system = this;
     this.boots();
   }
 
   get fault(): SystemFault | undefined {
-    return this.running === this.confirmed ? undefined : this.#p.systems.faultOn(this.box.label, this.running);
+    return this.running === this.confirmed ? undefined : this.#p.systems.faultOn(this.simHost.label, this.running);
   }
 
   get canDial(): boolean {
@@ -83,25 +83,25 @@ export class Host implements HostSystem {
    * the system hangs or panics before the agent starts.
    */
   boots(): boolean {
-    const { box, next: trial } = this;
-    if (this.#boot === box.boot) return this.#hasAgent;
-    [this.#boot, this.#bootedAt, this.next] = [box.boot, box.now(), null];
-    box.kernel.onDeath(() => this.#losesPower());
-    const fault = trial === null ? undefined : this.#p.systems.faultOn(box.label, trial.system.id);
+    const { simHost, next: trial } = this;
+    if (this.#boot === simHost.boot) return this.#hasAgent;
+    [this.#boot, this.#bootedAt, this.next] = [simHost.boot, simHost.now(), null];
+    simHost.kernel.onDeath(() => this.#losesPower());
+    const fault = trial === null ? undefined : this.#p.systems.faultOn(simHost.label, trial.system.id);
     if (fault !== undefined) this.#p.scene.count(`boots.${fault}`);
     if (trial !== null && fault !== "ignored") this.#run(trial);
     if (fault === "hangs") this.hangsSince = this.#p.scene.cluster.world.now;
-    else if (fault === "panics") box.at(box.now() + 1_000, () => this.reset("panics"));
-    else if (trial !== null) box.at(box.now() + trial.confirmWithinMs, () => this.#watchdog(trial));
+    else if (fault === "panics") simHost.at(simHost.now() + 1_000, () => this.reset("panics"));
+    else if (trial !== null) simHost.at(simHost.now() + trial.confirmWithinMs, () => this.#watchdog(trial));
     this.#hasAgent = fault !== "hangs" && fault !== "panics";
     if (this.#hasAgent && this.member !== undefined) this.member.isOn = true;
     return this.#hasAgent;
   }
 
   reset(why: string): void {
-    this.box.tell(why);
-    this.box.powerOff();
-    this.box.at(this.#draw.between(1_000, 9_000), () => this.box.start());
+    this.simHost.tell(why);
+    this.simHost.powerOff();
+    this.simHost.at(this.#draw.between(1_000, 9_000), () => this.simHost.start());
   }
 
   /** Builds the product's executor of operations around `work`, for one process of the agent. */
@@ -112,7 +112,7 @@ export class Host implements HostSystem {
       wakesFor: `node-system/${p.node}`,
       hasUnfinished: async () => isOpen(this.note),
     };
-    return new Executor(work, this.box.disk.view ?? emptyView, { ...p, kinds: { rollout } });
+    return new Executor(work, this.simHost.disk.view ?? emptyView, { ...p, kinds: { rollout } });
   }
 
   #run(order: RolloutOrder): void {
@@ -130,14 +130,14 @@ export class Host implements HostSystem {
     [this.running, this.hangsSince] = [this.confirmed, null];
     this.#timers.clear();
     // After the faults all members must run.
-    if (this.member === undefined || this.box.retired || !this.#p.scene.hasFaults) return;
+    if (this.member === undefined || this.simHost.retired || !this.#p.scene.hasFaults) return;
     this.#p.scene.count("membersDown");
     this.member.crash("goes down with its host");
     this.member.isOn = false;
   }
 
   #ports(host: WorkHost): RolloutPorts {
-    const [{ box }, { world }] = [this, this.#p.scene.cluster];
+    const [{ simHost }, { world }] = [this, this.#p.scene.cluster];
     const write: Write = async (change) => {
       let result: ReturnType<typeof change> | undefined;
       if (this.#maybeInterrupt()) return never;
@@ -147,8 +147,8 @@ export class Host implements HostSystem {
     const driver = this.#driver(host, write);
     return {
       ...host,
-      node: box.name,
-      clock: { now: () => box.now() - this.#bootedAt, after: (ms, f) => host.clock.after(ms, f) },
+      node: simHost.name,
+      clock: { now: () => simHost.now() - this.#bootedAt, after: (ms, f) => host.clock.after(ms, f) },
       date: () => world.now,
       signal: new AbortController().signal,
       folder: {
@@ -157,12 +157,12 @@ export class Host implements HostSystem {
       },
       control: {
         refusal: null,
-        reboot: async () => box.at(box.now() + this.#draw.around(300), () => this.reset("reboots")),
+        reboot: async () => simHost.at(simHost.now() + this.#draw.around(300), () => this.reset("reboots")),
       },
       driver: async () => driver,
       timer: this.#timer(),
-      sessionFault: () => (box.agent?.session.member === null ? box.agent.session.fault : null),
-      redial: () => box.agent?.redial(),
+      sessionFault: () => (simHost.agent?.session.member === null ? simHost.agent.session.fault : null),
+      redial: () => simHost.agent?.redial(),
       hostFaults: async () =>
         this.fault === undefined || this.fault === "offline" ? [] : [`a unit of ${this.running} has failed`],
       probe: async () => undefined,
@@ -172,14 +172,14 @@ export class Host implements HostSystem {
 
   /** Draws whether the host loses power or its agent is killed right now, and if so does it. The caller must then never return. */
   #maybeInterrupt(): boolean {
-    const [{ box }, { scene, plan }] = [this, this.#p];
+    const [{ simHost }, { scene, plan }] = [this, this.#p];
     if (!scene.hasFaults || !this.#draw.chance(plan.powerCuts / 2)) return false;
     scene.count(`cuts.${isOpen(this.note) ? this.note.phase : "idle"}`);
     if (this.#draw.chance(0.7)) this.reset("loses power in a step");
     else {
-      box.tell("is killed in a step");
-      box.kill();
-      box.at(box.now() + this.#draw.around(3_000), () => box.start());
+      simHost.tell("is killed in a step");
+      simHost.kill();
+      simHost.at(simHost.now() + this.#draw.around(3_000), () => simHost.start());
     }
     return true;
   }
@@ -195,7 +195,7 @@ export class Host implements HostSystem {
       check: async () => ({}),
       stage: async ({ system }, { signal }) => {
         await pause(clock, this.#draw.around(1_500), signal);
-        if (this.#p.systems.faultOn(this.box.label, system.id) === "corrupt") throw new Error("it does not have its digest");
+        if (this.#p.systems.faultOn(this.simHost.label, system.id) === "corrupt") throw new Error("it does not have its digest");
         return write(() => ({}));
       },
       activate: (order) =>
@@ -223,10 +223,10 @@ export class Host implements HostSystem {
   }
 
   #timer(): TrialTimer {
-    const [{ box }, timers] = [this, this.#timers];
+    const [{ simHost }, timers] = [this, this.#timers];
     const fire = (key: string): void => {
       if (timers.get(key) !== "armed") return;
-      box.tell("goes back by its timer");
+      simHost.tell("goes back by its timer");
       this.#p.scene.count("timersFired");
       timers.set(key, "fired");
       this.running = this.confirmed;
@@ -235,7 +235,7 @@ export class Host implements HostSystem {
       async arm(key, { words }, ms) {
         if (timers.has(key) || words[0] === "reboot") return;
         timers.set(key, "armed");
-        box.at(box.now() + ms, () => fire(key));
+        simHost.at(simHost.now() + ms, () => fire(key));
       },
       async disarm(key) {
         if (timers.get(key) === "armed") timers.set(key, "disarmed");

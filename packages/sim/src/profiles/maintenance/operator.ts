@@ -88,7 +88,7 @@ export class RolloutOperator {
     for (const host of this.#hosts)
       if (cluster.world.now > (host.hangsSince ?? Infinity) + hangMs) host.reset("is reset by hand");
     for (const { id, row } of rows.all(fencings)) if (row.lock !== null) cluster.order(UnlockFencing.of(id, {}));
-    for (const { id, row } of this.#scene.boxRows) {
+    for (const { id, row } of this.#scene.agentRows) {
       if (row.left) continue;
       if (findHost(rows, this.#hosts, id) === undefined && row.contact === "lost") cluster.order(giveUp(id));
       const isDrained = row.duty === "draining" || row.duty === "decommissioned";

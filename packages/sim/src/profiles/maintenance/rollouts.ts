@@ -53,10 +53,10 @@ export class Rollouts {
    * Builds the work of one process of a host's agent. The hosts of members carry no workloads, because a simulated fence of a member stops
    * only the member, and not its host.
    */
-  readonly workOf = (box: SimHost, process: WorkHost): HostWork => {
-    const host = this.#hosts.find((each) => each.box === box) ?? new Host(box, this.#parts);
+  readonly workOf = (simHost: SimHost, process: WorkHost): HostWork => {
+    const host = this.#hosts.find((each) => each.simHost === simHost) ?? new Host(simHost, this.#parts);
     if (!this.#hosts.includes(host)) this.#hosts.push(host);
-    const inner = host.member === undefined ? this.#workloads.workOf(box, process) : { work: idle, topics: new Map() };
+    const inner = host.member === undefined ? this.#workloads.workOf(simHost, process) : { work: idle, topics: new Map() };
     return { ...inner, work: host.executor(inner.work, process) };
   };
 
@@ -84,9 +84,9 @@ export class Rollouts {
       const before = versionOf();
       await must("a healed quorum works again", () => (versionOf() > before ? [] : (this.#operator.deploy(), ["a deployment"])));
     }
-    await must("no machine is forgotten", () => [...this.#underWay(), ...this.#lacking().map(({ box }) => box.label)]);
+    await must("no machine is forgotten", () => [...this.#underWay(), ...this.#lacking().map(({ simHost }) => simHost.label)]);
     await must("a host ends in its old or its confirmed system", () => [
-      ...this.#living().flatMap(({ box, isOnTrial, running }) => (isOnTrial ? `${box.label} tries ${running}` : [])),
+      ...this.#living().flatMap(({ simHost, isOnTrial, running }) => (isOnTrial ? `${simHost.label} tries ${running}` : [])),
       ...(disruptionOf(rows) === undefined ? [] : ["the disruption budget is held"]),
     ]);
   }
@@ -114,8 +114,8 @@ export class Rollouts {
    */
   #needsPerson(): boolean {
     const { rows } = this.#scene;
-    const isSkipped = ({ box }: Host): boolean => {
-      const last = rows.get(nodeSystems, box.name)?.row.last;
+    const isSkipped = ({ simHost }: Host): boolean => {
+      const last = rows.get(nodeSystems, simHost.name)?.row.last;
       return last?.system === this.#desired() && last.outcome !== "done";
     };
     if (rows.get(rollouts, deploymentName)?.row.state !== "following") return true;
@@ -128,7 +128,8 @@ export class Rollouts {
   }
 
   /** The hosts that own their node's name now. `#lacking` are those of them that have not confirmed the desired system. */
-  #living = (): readonly Host[] => this.#hosts.filter((host) => findHost(this.#scene.rows, this.#hosts, host.box.name) === host);
+  #living = (): readonly Host[] =>
+    this.#hosts.filter((host) => findHost(this.#scene.rows, this.#hosts, host.simHost.name) === host);
   #lacking = (): readonly Host[] => this.#living().filter(({ confirmed }) => confirmed !== this.#desired());
 
   #attend(): void {

@@ -24,7 +24,7 @@ export const targetsOf = (rows: World, operation: string): readonly TargetRow[] 
 
 /** The host that has this node's name now. */
 export const findHost = (rows: World, hosts: readonly Host[], node: string): Host | undefined =>
-  hosts.find(({ box }) => box.key === rows.get(agents, node)?.row.key && !box.retired);
+  hosts.find(({ simHost }) => simHost.key === rows.get(agents, node)?.row.key && !simHost.retired);
 
 /** The operation whose drain the node is in. */
 function findDrainer(rows: World, node: string): string | undefined {
@@ -71,15 +71,15 @@ export class RolloutRules {
 
   /** Called when a new system has just begun to run. Checks the number of hosts on trial now, and later that this trial has ended in time. */
   onTrial(host: Host, { system, confirmWithinMs }: RolloutOrder): void {
-    const [{ rows, cluster }, { box, note }] = [this.#scene, host];
+    const [{ rows, cluster }, { simHost, note }] = [this.#scene, host];
     const operation = note?.operation ?? "";
     const usesBudget = (other: Host): boolean =>
       other.isOnTrial &&
       other.note?.operation === operation &&
-      findHost(rows, this.#hosts, other.box.name) === other &&
-      rows.get(agents, other.box.name)?.row.duty !== "shutting-down" &&
-      !["skipped", "needs-operator"].includes(this.#target(`${operation}/${other.box.name}`).state);
-    const onTrial = this.#hosts.filter(usesBudget).map((other) => other.box.label);
+      findHost(rows, this.#hosts, other.simHost.name) === other &&
+      rows.get(agents, other.simHost.name)?.row.duty !== "shutting-down" &&
+      !["skipped", "needs-operator"].includes(this.#target(`${operation}/${other.simHost.name}`).state);
+    const onTrial = this.#hosts.filter(usesBudget).map((other) => other.simHost.label);
     hold(onTrial.length <= this.#operation(operation).policy.maxUnavailable, "no more hosts are on trial than the budget", () =>
       onTrial.join(),
     );
@@ -89,16 +89,16 @@ export class RolloutRules {
       host.confirmed !== system.id &&
       host.hangsSince === null &&
       host.note?.beganOn === note?.beganOn &&
-      box.diskFault === null &&
+      simHost.diskFault === null &&
       !["confirming", "reverting"].includes(host.note?.phase ?? "");
-    box.at(box.now() + confirmWithinMs + 1_000, () =>
-      cluster.observe(() => hold(!isLate(), "an unconfirmed trial ends in its time", () => `${box.label} runs ${system.id}`)),
+    simHost.at(simHost.now() + confirmWithinMs + 1_000, () =>
+      cluster.observe(() => hold(!isLate(), "an unconfirmed trial ends in its time", () => `${simHost.label} runs ${system.id}`)),
     );
   }
 
-  onConfirm({ box, running, confirmed, fault }: Host): void {
-    hold(running !== confirmed, "only a system that runs is confirmed", () => box.label);
-    hold(fault === undefined, "a bad system is never confirmed", () => `${running} is ${fault} on ${box.label}`);
+  onConfirm({ simHost, running, confirmed, fault }: Host): void {
+    hold(running !== confirmed, "only a system that runs is confirmed", () => simHost.label);
+    hold(fault === undefined, "a bad system is never confirmed", () => `${running} is ${fault} on ${simHost.label}`);
   }
 
   /** Tracks `#halted` and `#mayStart`, and checks that a requested rollout was allowed to start. */
@@ -157,7 +157,7 @@ export class RolloutRules {
     const host = rows.get(agents, node)?.row.incarnation === incarnation ? findHost(rows, this.#hosts, node) : undefined;
     if (host === undefined) return;
     const system = (this.#operation(operation).spec as RolloutSpec).systems[Number(params ?? 0)]?.id;
-    const why = (): string => `${host.box.label} is ${state}: it runs ${host.running}, and has confirmed ${host.confirmed}`;
+    const why = (): string => `${host.simHost.label} is ${state}: it runs ${host.running}, and has confirmed ${host.confirmed}`;
     if (state === "done") hold(host.confirmed === system && !host.isOnTrial, "a node that is done has confirmed its system", why);
     if (state === "rolled-back")
       hold(

@@ -85,7 +85,7 @@ export class Machines {
     const isTimeToJump = every(100_000, cluster.world, () => true);
     await must("an operator who follows the hints gets every computer active", () => {
       if (!declare(this.#lab)) return ["there is no image"];
-      const wrong = this.#mend(originals);
+      const wrong = this.#heal(originals);
       if (wrong.length > 0 && isTimeToJump()) this.#jump(31 * minute);
       return wrong;
     });
@@ -95,7 +95,7 @@ export class Machines {
    * Acts once as the operator: removes the machines of scrapped duplicates, and follows the cluster's hints for the others. Returns the
    * original computers that are not active yet, in words.
    */
-  #mend(originals: readonly Computer[]): readonly string[] {
+  #heal(originals: readonly Computer[]): readonly string[] {
     const { cluster } = this.#lab.scene;
     const shown = this.#shown();
     const isOf = ({ box }: Computer, { identity }: MachineShown): boolean => identity.macs[0] === box.facts.identity.macs[0];

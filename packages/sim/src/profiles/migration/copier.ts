@@ -25,7 +25,7 @@ export class SimCopier implements Copier {
 
   constructor(host: Hypervisor, process: WorkHost, parts: HypervisorParts) {
     [this.#host, this.#process, this.#p] = [host, process, parts];
-    this.#draw = parts.scene.cluster.stream(`migrations/copier ${host.machine.box.label}`);
+    this.#draw = parts.scene.cluster.stream(`migrations/copier ${host.machine.simHost.label}`);
   }
 
   mirror = noMirror;
@@ -72,7 +72,7 @@ export class SimCopier implements Copier {
     const listener = { host: this.#host, onComplete: () => void this.#process.clock.after(1, resolve) };
     const end = (): void => void (listeners.get(move.id) === listener && listeners.delete(move.id));
     listeners.set(move.id, listener);
-    this.#host.machine.box.process?.onDeath(end);
+    this.#host.machine.simHost.process?.onDeath(end);
     signal.addEventListener("abort", () => [end(), reject(signal.reason)]);
     onListening({ host: "192.0.2.1", port: 1 + this.#draw.below(3) });
     if (this.#diskOf(move)?.complete === move.id) resolve();
@@ -125,8 +125,8 @@ export class SimCopier implements Copier {
     await this.#wait(3);
     signal.throwIfAborted();
     const [listener, { now }] = [this.#p.listeners.get(move.id), this.#p.scene.cluster.world];
-    const isAway = ({ machine: { box } }: Hypervisor): boolean =>
-      box.process?.paused !== false || Math.max(box.cutUntil.in, box.cutUntil.out) > now;
+    const isAway = ({ machine: { simHost } }: Hypervisor): boolean =>
+      simHost.process?.paused !== false || Math.max(simHost.cutUntil.in, simHost.cutUntil.out) > now;
     if (listener === undefined || [listener.host, this.#host].some(isAway)) throw new Unreachable("the target does not answer");
     return listener;
   }

@@ -20,7 +20,7 @@ export class SimDriver implements MigrationDriver {
 
   constructor(host: Hypervisor, process: WorkHost, parts: HypervisorParts) {
     [this.#host, this.#process, this.#p] = [host, process, parts];
-    this.#draw = parts.scene.cluster.stream(`migrations/qemu ${host.machine.box.label}`);
+    this.#draw = parts.scene.cluster.stream(`migrations/qemu ${host.machine.simHost.label}`);
   }
 
   runs = ({ id }: Task): boolean => this.#host.guestOf(id) !== undefined;
@@ -57,7 +57,7 @@ export class SimDriver implements MigrationDriver {
     signal.throwIfAborted();
     const link = this.#p.links.get(migration);
     if (link === undefined || link.isBroken) throw new Error("the target refuses the connection");
-    const broken = link.join(this.#host.machine.box, this.#process.clock, signal);
+    const broken = link.join(this.#host.machine.simHost, this.#process.clock, signal);
     const ended = Promise.race([broken, this.#untilEnd(guest, signal)]);
     await Promise.race([this.#transfer(guest, link, departure), ended]);
     return ended;
@@ -67,7 +67,7 @@ export class SimDriver implements MigrationDriver {
     const guest = await this.#ask(task);
     signal.throwIfAborted();
     const [link, ended] = [new Link(this.#p.scene, guest), this.#untilEnd(guest, signal)];
-    const broken = link.join(this.#host.machine.box, this.#process.clock, signal);
+    const broken = link.join(this.#host.machine.simHost, this.#process.clock, signal);
     const receive = async (): Promise<void> => {
       this.#p.links.set(migration, link);
       onPrepared({ host: task.host, port: 1 }, () => undefined);
@@ -91,7 +91,7 @@ export class SimDriver implements MigrationDriver {
       if (link.isBroken || link.target.state === "gone" || guest.state === "gone") throw new Error("the transfer has failed");
     };
     const mirror = (): void => {
-      if (link.target.machine.box.diskFault === "full") throw new Error("the disk could not be copied: ENOSPC");
+      if (link.target.machine.simHost.diskFault === "full") throw new Error("the disk could not be copied: ENOSPC");
       Object.assign(link.target.disk, { history: guest.disk.history, writes: guest.disk.writes });
     };
     for (const stage of ["disks", "memory"] as const) {
@@ -121,7 +121,7 @@ export class SimDriver implements MigrationDriver {
     if (guest.state !== "postmigrate") throw new Error("QEMU could not send the memory");
     this.#p.onStage(migration, "sent");
     await pass(2);
-    link.saySent();
+    link.reportSent();
   }
 
   #readDisk({ disk }: Guest, side: string): string {
@@ -131,8 +131,8 @@ export class SimDriver implements MigrationDriver {
 
   /** QEMU does this without its agent. If its last write fails, it continues the guest, although all may have arrived. */
   #sendRest(guest: Guest, link: Link): void {
-    const [{ box }, { scene, plan }] = [guest.machine, this.#p];
-    box.at(box.now() + (link.isStalled ? stalledPollMs : this.#draw.around(20)), () => {
+    const [{ simHost }, { scene, plan }] = [guest.machine, this.#p];
+    simHost.at(simHost.now() + (link.isStalled ? stalledPollMs : this.#draw.around(20)), () => {
       if (guest.state !== "device" || link.isBroken) return guest.state === "device" && guest.enter("running");
       if (link.isStalled) return this.#sendRest(guest, link);
       link.target.memory = guest.memory;

@@ -24,16 +24,16 @@ export function strike(scene: Scene, plan: MigrationsPlan, hosts: readonly Hyper
   cluster.world.after(draw.around(draw.pick([1, 30])), null, "migration", () => {
     const [kind, role] = [draw.pick(kinds), draw.pick(["source", "target"] as const)];
     const party = (scene.rows.get(migrations, migration) ?? scene.rows.get(volumeMigrations, migration))?.row[role];
-    const host = hosts.find(({ machine }) => machine.box.key === party?.key);
-    if (!scene.hasFaults || party === undefined || host?.machine.box.process?.paused !== false) return;
+    const host = hosts.find(({ machine }) => machine.simHost.key === party?.key);
+    if (!scene.hasFaults || party === undefined || host?.machine.simHost.process?.paused !== false) return;
     for (const situation of [kind, stage]) scene.count(`struck.${situation}`);
     if (kind === "leader") strikeLeader(scene, { leaderFaults: 1 }, stage);
     else if (kind === "quorum") loseQuorum(scene, draw.between(3_000, 40_000));
     else if (kind === "cancel") cluster.order(CancelOperation.of(migration, {}));
     else if (kind === "qemu") host.guestOf("placement" in party ? party.placement : "")?.kill();
-    else if (kind !== "destroy") ofHosts[kind as keyof typeof ofHosts](scene, host.machine.box, draw);
+    else if (kind !== "destroy") ofHosts[kind as keyof typeof ofHosts](scene, host.machine.simHost, draw);
     // What a run loses for good it can try no more.
-    else if (draw.chance(0.3)) destroy(host.machine.box);
+    else if (draw.chance(0.3)) destroy(host.machine.simHost);
     strike(scene, plan, hosts, migration, stage);
   });
 }

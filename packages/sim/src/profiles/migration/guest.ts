@@ -44,11 +44,11 @@ export class Guest {
   }
 
   get state(): GuestState | "gone" {
-    return this.program.exit === null && this.program.boot === this.machine.box.boot ? this.#state : "gone";
+    return this.program.exit === null && this.program.boot === this.machine.simHost.boot ? this.#state : "gone";
   }
 
   get label(): string {
-    return `${this.program.task.id} on ${this.machine.box.label}`;
+    return `${this.program.task.id} on ${this.machine.simHost.label}`;
   }
 
   /** A guest writes as soon as it runs, and until it stops. */
@@ -57,7 +57,7 @@ export class Guest {
     this.write();
     if (state === "running") this.#beforeRun(this);
     [this.#state, this.program.isPaused] = [state, state !== "running"];
-    this.machine.box.tell(`has ${this.program.task.id} ${state}`);
+    this.machine.simHost.tell(`has ${this.program.task.id} ${state}`);
     this.write();
   }
 

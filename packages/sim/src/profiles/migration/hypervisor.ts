@@ -60,7 +60,7 @@ export class Hypervisor {
   guestOf = (placement: string): Guest | undefined => this.guests.find(({ program }) => program.task.id === placement);
 
   deleteDisk(id: string): void {
-    this.machine.box.tell(`deletes ${id}`);
+    this.machine.simHost.tell(`deletes ${id}`);
     this.disks.delete(id);
     this.machine.volumes.delete(id);
     this.#p.onDeleted();
@@ -74,11 +74,11 @@ export class Hypervisor {
       migrations.tasksChanged();
       moves.obey(orders);
     };
-    const moves = new Moves({ ...process, node: machine.box.name, copier: new SimCopier(this, process, this.#p) });
+    const moves = new Moves({ ...process, node: machine.simHost.name, copier: new SimCopier(this, process, this.#p) });
     const migrations = new LazyMigrations(
       {
         ...process,
-        node: machine.box.name,
+        node: machine.simHost.name,
         load: async (ports) => new Migrations({ ...ports, driver: new SimDriver(this, process, this.#p) }),
         inherited: new Set([...machine.records.values()].filter(isLaunched).map(({ id }) => id)),
         tasks: () => machine.supervisor?.tasks ?? [],
@@ -112,7 +112,7 @@ export class Hypervisor {
 
   /** The rules of `attachVolumes`. */
   #attach(assignment: NodeAssignment): void {
-    const [{ incoming, arrival }, { view }] = [assignment, this.machine.box.disk];
+    const [{ incoming, arrival }, { view }] = [assignment, this.machine.simHost.disk];
     for (const id of volumeIdsOf(assignment)) {
       const [disk, order] = [this.disks.get(id), view && volumesInView.get(view, id)];
       if (incoming === undefined && order?.used === true && disk === undefined) throw new Error(`the data of ${id} is missing`);

@@ -11,26 +11,26 @@ export class Link {
   /** A QEMU that has begun to load memory exits when its stream ends early. */
   carriesMemory = false;
   readonly #scene: Scene;
-  readonly #ends: { readonly box: SimHost; readonly clock: WorkHost["clock"]; readonly fail: (error: Error) => void }[] = [];
+  readonly #ends: { readonly simHost: SimHost; readonly clock: WorkHost["clock"]; readonly fail: (error: Error) => void }[] = [];
 
   constructor(scene: Scene, target: Guest) {
     [this.#scene, this.target] = [scene, target];
   }
 
   get isStalled(): boolean {
-    return !this.isBroken && (this.#cutMs > 0 || this.#ends.some(({ box }) => box.process?.paused === true));
+    return !this.isBroken && (this.#cutMs > 0 || this.#ends.some(({ simHost }) => simHost.process?.paused === true));
   }
 
   /** The target joins first. Rejects when this end learns that the link has broken. */
-  join(box: SimHost, clock: WorkHost["clock"], signal: AbortSignal): Promise<never> {
+  join(simHost: SimHost, clock: WorkHost["clock"], signal: AbortSignal): Promise<never> {
     const { promise, reject } = Promise.withResolvers<never>();
-    this.#ends.push({ box, clock, fail: reject });
-    box.process?.onDeath(() => this.break());
+    this.#ends.push({ simHost, clock, fail: reject });
+    simHost.process?.onDeath(() => this.break());
     signal.addEventListener("abort", () => this.break());
     return promise;
   }
 
-  saySent(): void {
+  reportSent(): void {
     this.#ends[0]?.clock.after(1, () => this.sent.resolve());
   }
 
@@ -46,6 +46,6 @@ export class Link {
 
   get #cutMs(): number {
     const { now } = this.#scene.cluster.world;
-    return Math.max(0, ...this.#ends.flatMap(({ box: { cutUntil } }) => [cutUntil.in - now, cutUntil.out - now]));
+    return Math.max(0, ...this.#ends.flatMap(({ simHost: { cutUntil } }) => [cutUntil.in - now, cutUntil.out - now]));
   }
 }

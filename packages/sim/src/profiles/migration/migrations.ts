@@ -53,11 +53,11 @@ export class Migrations {
     return this.#scene.counts;
   }
 
-  readonly workOf = (box: SimHost, process: WorkHost): HostWork => {
-    const machine = this.#workloads.machineOf(box);
+  readonly workOf = (simHost: SimHost, process: WorkHost): HostWork => {
+    const machine = this.#workloads.machineOf(simHost);
     const host = this.#hosts.find((each) => each.machine === machine) ?? new Hypervisor(machine, this.#parts);
     if (!this.#hosts.includes(host)) this.#hosts.push(host);
-    return host.workOf(process, (equip) => this.#workloads.workOf(box, process, equip));
+    return host.workOf(process, (equip) => this.#workloads.workOf(simHost, process, equip));
   };
 
   start(): void {
@@ -75,9 +75,9 @@ export class Migrations {
   conclude(must: (rule: string, wrong: () => readonly string[]) => Promise<void>): Promise<void> {
     const { cluster } = this.#scene;
     return must("one guest runs, and nothing else is left", () => {
-      const orders = this.#scene.boxRows.flatMap(({ id, row }) => {
+      const orders = this.#scene.agentRows.flatMap(({ id, row }) => {
         if (row.left) return [];
-        if (!this.#hosts.some(({ machine: { box } }) => !box.retired && box.key === row.key)) return giveUp(id);
+        if (!this.#hosts.some(({ machine: { simHost } }) => !simHost.retired && simHost.key === row.key)) return giveUp(id);
         return row.duty === "draining" || row.duty === "decommissioned" ? UndrainAgent.of(id, {}) : [];
       });
       // A source whose target has gone keeps its copy until a person has looked.

@@ -37,7 +37,7 @@ export function operate(scene: Scene, { machines, migrationsPerS, ordersPerS }: 
   const some = <T>(all: readonly T[]): readonly T[] => (all.length === 0 ? [] : [draw.pick(all)]);
   const send = (commands: readonly Command[]): void => commands.forEach((command) => cluster.order(command));
   scene.repeat("migrations", migrationsPerS, () => {
-    const [id, to] = [scene.count("requests").toString(16).padStart(8, "0"), some(scene.boxRows)[0]?.id];
+    const [id, to] = [scene.count("requests").toString(16).padStart(8, "0"), some(scene.agentRows)[0]?.id];
     const chosen = draw.chance(0.3) && to !== undefined ? { to } : {};
     send(some(placed(scene.rows, wanted)).map((one) => MigrateInstance.of(id, { placement: one.id, ...chosen })));
   });

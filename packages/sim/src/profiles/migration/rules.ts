@@ -60,7 +60,8 @@ export class MigrationRules {
     for (const [id, history] of this.#kept()) {
       const host = this.#boundHost(id);
       const disk = host?.disks.get(id);
-      const why = (): string => `${host?.machine.box.label} has ${disk?.writes ?? "none"} of ${history.writes} writes to ${id}`;
+      const why = (): string =>
+        `${host?.machine.simHost.label} has ${disk?.writes ?? "none"} of ${history.writes} writes to ${id}`;
       hold(disk?.history === history && disk.writes === history.writes, "a volume is bound to a node that has its data", why);
     }
   }
@@ -70,8 +71,8 @@ export class MigrationRules {
     const { rows } = this.#scene;
     const missing = this.#kept().filter(([id, history]) => {
       const row = rows.get(workloads, id.split(".", 1)[0] ?? "")?.row;
-      const { box, programs } = history.home;
-      const fits = memoryOf(programs.running) + (row?.spec.template.resources.memoryBytes ?? 0) <= roomOf(box.name);
+      const { simHost, programs } = history.home;
+      const fits = memoryOf(programs.running) + (row?.spec.template.resources.memoryBytes ?? 0) <= roomOf(simHost.name);
       return row?.wanted === "running" && fits && this.#running(history).length === 0;
     });
     return [
@@ -96,10 +97,12 @@ export class MigrationRules {
     const isLastCopy = (id: string): boolean =>
       this.#scene.rows
         .by(migrations, "volume", id)
-        .some(({ row }) => row.source.node === machine.box.name && this.#holdsLastCopy(row));
+        .some(({ row }) => row.source.node === machine.simHost.name && this.#holdsLastCopy(row));
     return [
       ...guests.flatMap(({ label, state }) => (state === "running" ? [] : `${label} is ${state}`)),
-      ...used.flatMap((id) => (this.#boundHost(id) === host || isLastCopy(id) ? [] : `${machine.box.label} has a copy of ${id}`)),
+      ...used.flatMap((id) =>
+        this.#boundHost(id) === host || isLastCopy(id) ? [] : `${machine.simHost.label} has a copy of ${id}`,
+      ),
       ...[...disks].flatMap(([id, { closed }]) => (closed === undefined ? [] : `${id} is closed by ${closed}`)),
       ...[...notes].flatMap(([id, note]) => (note === "" ? [] : `${id} has the note of ${note}`)),
     ];
@@ -107,7 +110,7 @@ export class MigrationRules {
 
   /** Its target was given up before it confirmed the commit. */
   #holdsLastCopy(row: MigrationRow): boolean {
-    const target = this.#hosts.find(({ machine }) => machine.box.key === row.target.key);
+    const target = this.#hosts.find(({ machine }) => machine.simHost.key === row.target.key);
     return keepsCopy(row) && (target === undefined || this.#isGone(target.machine));
   }
 
@@ -132,11 +135,11 @@ export class MigrationRules {
   #boundHost(volume: string): Hypervisor | undefined {
     const { rows } = this.#scene;
     const key = rows.get(agents, rows.get(volumes, volume)?.row.node ?? "")?.row.key;
-    return this.#hosts.find(({ machine }) => machine.box.key === key);
+    return this.#hosts.find(({ machine }) => machine.simHost.key === key);
   }
 
-  #isGone({ box }: Machine): boolean {
-    const row = this.#scene.rows.get(agents, box.name)?.row;
-    return box.retired || row?.key !== box.key || row.revoked || row.left || row.duty === "shutting-down";
+  #isGone({ simHost }: Machine): boolean {
+    const row = this.#scene.rows.get(agents, simHost.name)?.row;
+    return simHost.retired || row?.key !== simHost.key || row.revoked || row.left || row.duty === "shutting-down";
   }
 }

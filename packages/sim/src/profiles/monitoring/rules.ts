@@ -12,16 +12,16 @@ export const receiverSeverities = { all: "warning", night: "critical" } as const
 /** The default CPU thresholds. `well` is the warning threshold minus its hysteresis band: below it an alert resolves. */
 const [warning, critical, well] = [75, 90, 70];
 
-/** One alert's past. `news` are the indexes of the entries that call for a "firing" message, and `ends` those that resolved it. */
+/** One alert's past. `firings` are the indexes of the entries that call for a "firing" message, and `ends` those that resolved it. */
 interface History {
   raisedAt: number;
   severity: unknown;
   isSilenced: boolean;
   isAcknowledged: boolean;
-  readonly news: number[];
+  readonly firings: number[];
   readonly ends: number[];
-  /** The newest news of which each receiver must hear, unless a silence has come since. */
-  owed: Partial<Record<string, number>>;
+  /** The newest firing of which each receiver must hear, unless a silence has come since. */
+  due: Partial<Record<string, number>>;
 }
 
 /** What a receiver has heard of an alert. `index` is the entry that ordered the message. */
@@ -63,9 +63,9 @@ export class AlertRules {
         severity: null,
         isSilenced: false,
         isAcknowledged: false,
-        news: [],
+        firings: [],
         ends: [],
-        owed: {},
+        due: {},
       };
       this.#histories.set(id, history);
       this.#checkEvidence(event, history);
@@ -102,15 +102,15 @@ export class AlertRules {
       type === "AlertRaised" || (type === "AlertChanged" && history.severity === "warning" && severity === "critical");
     const isNotifiable = isWorse || (type === "AlertUnsilenced" && !history.isAcknowledged);
     if (type === "AlertRaised") [history.raisedAt, history.isSilenced] = [this.#scene.cluster.world.now, silenced === true];
-    if (type === "AlertSilenced") [history.isSilenced, history.owed] = [true, {}];
+    if (type === "AlertSilenced") [history.isSilenced, history.due] = [true, {}];
     if (type === "AlertUnsilenced") history.isSilenced = false;
     if (type === "AlertAcknowledged" || isWorse) history.isAcknowledged = !isWorse;
     if (type === "AlertResolved") history.ends.push(index);
     history.severity = severity ?? history.severity;
-    if (isNotifiable) history.news.push(index);
+    if (isNotifiable) history.firings.push(index);
     if (!isNotifiable || history.isSilenced) return;
     for (const [name, least] of Object.entries(receiverSeverities))
-      if (least === "warning" || history.severity === least) history.owed[name] = index;
+      if (least === "warning" || history.severity === least) history.due[name] = index;
   }
 
   /** Checks a message that a member sends. Its key ends with the index of the entry that ordered it. */
@@ -134,8 +134,8 @@ export class AlertRules {
         for (const id of group[as].subjects.map((subject) => `${group.rule}:${subject}`)) {
           const told = this.#told.get(`${receiver} ${id}`) ?? [];
           const before = Math.max(0, ...told.map((one) => (one.index < index ? one.index : 0)));
-          const { news = [], ends = [] } = this.#histories.get(id) ?? {};
-          const isNew = (as === "firing" ? news : ends).some((at) => at > before && at < index);
+          const { firings = [], ends = [] } = this.#histories.get(id) ?? {};
+          const isNew = (as === "firing" ? firings : ends).some((at) => at > before && at < index);
           hold(isNew, "nothing is told twice", () => `${receiver} hears again that ${id} is ${as}, in ${key}`);
           this.#told.set(`${receiver} ${id}`, [...told, { index, as }]);
         }
@@ -164,13 +164,13 @@ export class AlertRules {
 
   /** The alerts and resolutions of which a receiver has yet to hear, in words. */
   untold(): readonly string[] {
-    return [...this.#histories].flatMap(([id, { owed }]) =>
+    return [...this.#histories].flatMap(([id, { due }]) =>
       Object.keys(receiverSeverities).flatMap((receiver) => {
         const last = this.#told
           .get(`${receiver} ${id}`)
           ?.toSorted((a, b) => a.index - b.index)
           .at(-1);
-        if ((last?.index ?? 0) < (owed[receiver] ?? 0)) return `${receiver} has not heard of ${id} at ${owed[receiver]}`;
+        if ((last?.index ?? 0) < (due[receiver] ?? 0)) return `${receiver} has not heard of ${id} at ${due[receiver]}`;
         return last?.as === "firing" && this.#scene.rows.get(alerts, id)?.row.resolved !== null
           ? `${receiver} has not heard that ${id} is resolved`
           : [];

@@ -66,14 +66,14 @@ export function loseQuorum(scene: Scene, ms: number): void {
 /** Crashes an instance and its agent, so that the next agent has only its files to restart it from. One with secrets needs the most files. */
 function crashWithAgent(scene: Scene, machines: readonly Machine[]): void {
   if (!scene.hasFaults) return;
-  for (const { box, programs } of machines) {
+  for (const { simHost, programs } of machines) {
     const program = programs.running.find(({ template }) => "TOKEN" in template.environment);
-    if (program === undefined || box.process?.paused !== false) continue;
+    if (program === undefined || simHost.process?.paused !== false) continue;
     scene.count("doubleCrashes");
-    box.tell("is killed");
-    box.kill();
+    simHost.tell("is killed");
+    simHost.kill();
     programs.crash(program.id);
-    return scene.beforeEnd(500, () => box.start());
+    return scene.beforeEnd(500, () => simHost.start());
   }
 }
 
@@ -81,10 +81,10 @@ function crashWithAgent(scene: Scene, machines: readonly Machine[]): void {
 function exile(scene: Scene, proxies: readonly Proxy[], found?: Proxy): void {
   if (!scene.hasFaults) return;
   const proxy = found ?? proxies.find(({ inUse }) => inUse.length > 0);
-  if (proxy !== undefined) proxy.box.cutUntil.in = proxy.box.cutUntil.out = scene.cluster.faultsEndAt;
+  if (proxy !== undefined) proxy.simHost.cutUntil.in = proxy.simHost.cutUntil.out = scene.cluster.faultsEndAt;
   if (proxy !== found) {
     scene.count("exiles");
-    proxy?.box.tell("is cut off until the faults end");
+    proxy?.simHost.tell("is cut off until the faults end");
     if (scene.cluster.plan.short === true) handOnPorts(scene);
   }
   scene.beforeEnd(1_000, () => exile(scene, proxies, proxy));

@@ -29,11 +29,11 @@ export class Outages {
     return this.#scene.counts;
   }
 
-  readonly workOf = (box: SimHost, host: WorkHost): HostWork => {
-    const site = this.#sites.find((each) => each.box === box) ?? new Site(this.#scene, box);
+  readonly workOf = (simHost: SimHost, host: WorkHost): HostWork => {
+    const site = this.#sites.find((each) => each.simHost === simHost) ?? new Site(this.#scene, simHost);
     if (!this.#sites.includes(site)) this.#sites.push(site);
-    const { hooks, equip } = site.open(host, (paths) => fetchSecrets(this.#scene, box, host, paths));
-    const { work, topics } = this.#deployments.workOf(box, host, equip, async (address, { port }) => {
+    const { hooks, equip } = site.open(host, (paths) => fetchSecrets(this.#scene, simHost, host, paths));
+    const { work, topics } = this.#deployments.workOf(simHost, host, equip, async (address, { port }) => {
       if (!this.#accepts(address, port)) throw new Error("ECONNREFUSED");
     });
     const probe = (body: unknown): ProbeAnswer => ({
@@ -54,8 +54,8 @@ export class Outages {
   }
 
   #accepts(host: string, port: number): boolean {
-    const box = this.#sites.find((site) => site.host === host)?.box;
-    const { listening = [] } = this.#machines.find((machine) => machine.box === box)?.programs ?? {};
+    const simHost = this.#sites.find((site) => site.host === host)?.simHost;
+    const { listening = [] } = this.#machines.find((machine) => machine.simHost === simHost)?.programs ?? {};
     return listening.some(([address]) => address === `${host}:${port}`);
   }
 

@@ -86,14 +86,14 @@ export class OutageRules {
     const listed = Array.from(this.#scene.rows.all(endpoints), ({ id }) => id);
     const running = [...this.#listening.values()].map(({ task }) => task.id);
     return this.#sites
-      .filter(({ box }) => !box.retired)
-      .flatMap(({ box, directory }) => {
+      .filter(({ simHost }) => !simHost.retired)
+      .flatMap(({ simHost, directory }) => {
         const known = [...new Set([...listed, ...running].map(workloadOf))].flatMap(
           (name) => directory?.instancesOf(name, null) ?? [],
         );
         const ids = known.map(({ id }) => id);
         const wrong = [...running, ...ids].filter((id) => running.includes(id) !== ids.includes(id));
-        return wrong.map((id) => `${box.label} is wrong about ${id}`);
+        return wrong.map((id) => `${simHost.label} is wrong about ${id}`);
       });
   }
 
@@ -102,16 +102,16 @@ export class OutageRules {
    * entrance is healthy while its agent can act, its proxy is not slow, and the last view that it got has it open. It is alone when its
    * lease has run out, which shows that it has no contact with the members.
    */
-  #routesOf({ box, isSlow, routings }: Proxy) {
-    const orders = ordersOf(box);
-    const own = orders && entrancesInView.get(orders.view, box.name);
+  #routesOf({ simHost, isSlow, routings }: Proxy) {
+    const orders = ordersOf(simHost);
+    const own = orders && entrancesInView.get(orders.view, simHost.name);
     if (orders?.carries !== true || own?.closing !== false || isSlow) return [];
-    const isAlone = orders.leaseUntil <= box.now();
+    const isAlone = orders.leaseUntil <= simHost.now();
     return Object.entries(readById(orders.view, routingsInView)).map(([name, routing]) => {
       const [listed, routed] = [weighted(routing), weighted(routings[name])];
       if (isAlone && routed.some((one) => this.#isHealthy(one))) this.#scene.count("secondsServedAlone");
       if (isAlone && routed.length > 0 && routed.length < listed.length) this.#scene.count("secondsWithInstancesOut");
-      return { label: box.label, isAlone, listed, routed };
+      return { label: simHost.label, isAlone, listed, routed };
     });
   }
 
@@ -119,14 +119,14 @@ export class OutageRules {
    * The instances that should have been restarted on this host, and do not run. Only those that have started in this boot count: after a
    * boot an instance with secrets waits for a leader, and so may a singleton.
    */
-  #crashedOn({ box, starts }: Site): readonly string[] {
-    const orders = ordersOf(box);
-    if (orders?.carries !== true || box.diskFault !== null) return [];
-    const running = this.#machines.find((machine) => machine.box === box)?.programs.running ?? [];
+  #crashedOn({ simHost, starts }: Site): readonly string[] {
+    const orders = ordersOf(simHost);
+    if (orders?.carries !== true || simHost.diskFault !== null) return [];
+    const running = this.#machines.find((machine) => machine.simHost === simHost)?.programs.running ?? [];
     return [...placementsOf(orders.view)].flatMap(([id, one]) => {
       const start = starts.get(id);
-      const isOwed = one.wanted === "running" && one.template.restart.when === "always" && start?.boot === box.boot;
-      return isOwed && !running.some((task) => task.id === id) ? `${id} on ${box.label} after start ${start.count}` : [];
+      const isOwed = one.wanted === "running" && one.template.restart.when === "always" && start?.boot === simHost.boot;
+      return isOwed && !running.some((task) => task.id === id) ? `${id} on ${simHost.label} after start ${start.count}` : [];
     });
   }
 
@@ -134,15 +134,15 @@ export class OutageRules {
    * The endpoints that were broadcast to this host and that its names no longer have. One that came less than `savedMs` before a fault or a
    * restart of the agent may never have reached the disk, so it is no longer expected.
    */
-  #forgottenOn({ box, learned, directory }: Site): readonly string[] {
+  #forgottenOn({ simHost, learned, directory }: Site): readonly string[] {
     const { now } = this.#scene.cluster.world;
-    const isUnsure = box.diskFault !== null || ordersOf(box) === undefined || box.actsSince >= now - 1_000;
+    const isUnsure = simHost.diskFault !== null || ordersOf(simHost) === undefined || simHost.actsSince >= now - 1_000;
     for (const [thing, at] of learned) if (isUnsure && at > now - savedMs) learned.delete(thing);
-    if (ordersOf(box) === undefined) return [];
+    if (ordersOf(simHost) === undefined) return [];
     return [...learned].flatMap(([thing, at]) => {
       const id = thing.slice("endpoint/".length);
-      if (directory?.instancesOf(workloadOf(id), null).some((one) => one.id === id) !== true) return `${id} on ${box.label}`;
-      if (at < box.actsSince) this.#scene.count("secondsOfNamesFromDisk");
+      if (directory?.instancesOf(workloadOf(id), null).some((one) => one.id === id) !== true) return `${id} on ${simHost.label}`;
+      if (at < simHost.actsSince) this.#scene.count("secondsOfNamesFromDisk");
       return [];
     });
   }
@@ -152,19 +152,19 @@ export class OutageRules {
    * held for them.
    */
   #checkStrangers(): void {
-    for (const { box, directory } of this.#sites) {
-      const row = this.#scene.rows.get(agents, box.name)?.row;
-      if (row?.key !== box.key || row.left || row.revoked || row.duty === "decommissioned") continue;
-      const routings = Object.values(this.#proxies.find((proxy) => proxy.box === box)?.routings ?? {});
+    for (const { simHost, directory } of this.#sites) {
+      const row = this.#scene.rows.get(agents, simHost.name)?.row;
+      if (row?.key !== simHost.key || row.left || row.revoked || row.duty === "decommissioned") continue;
+      const routings = Object.values(this.#proxies.find((proxy) => proxy.simHost === simHost)?.routings ?? {});
       const routed = routings.flatMap(({ sides }) => sides.flatMap(({ instances }) => instances));
-      const things = box.agent === null ? [] : [...(directory?.things.keys() ?? [])];
+      const things = simHost.agent === null ? [] : [...(directory?.things.keys() ?? [])];
       const named = [...new Set(things.map((thing) => workloadOf(thing.slice(thing.indexOf("/") + 1))))]
         .flatMap((name) => directory?.instancesOf(name, null) ?? [])
         .flatMap(({ id, host, ports }) => ports.map(({ port }) => ({ id, host, port })));
       for (const [what, targets] of Object.entries({ route: routed, name: named }))
         for (const target of targets) {
           const { id = target.id } = this.#listenerOf(target)?.task ?? {};
-          const why = (): string => `${box.label} has ${target.id} at ${target.host}:${target.port}, where ${id} listens`;
+          const why = (): string => `${simHost.label} has ${target.id} at ${target.host}:${target.port}, where ${id} listens`;
           hold(workloadOf(id) === workloadOf(target.id), `a stale ${what} never reaches a stranger`, why);
         }
     }

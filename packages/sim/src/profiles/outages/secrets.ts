@@ -20,7 +20,7 @@ export function changeSecrets(scene: Scene): void {
 }
 
 /** Any member answers, after a read barrier and by the product's grants. */
-export function fetchSecrets({ cluster }: Scene, box: SimHost, { clock }: WorkHost, paths: readonly string[]) {
+export function fetchSecrets({ cluster }: Scene, simHost: SimHost, { clock }: WorkHost, paths: readonly string[]) {
   const outage = (fault: string): FetchedSecret => ({ fault, isOutage: true });
   return new Promise<readonly FetchedSecret[]>((resolve) => {
     const end = (ms: number, answers: readonly FetchedSecret[]): void => void clock.after(ms, () => resolve(answers));
@@ -28,10 +28,10 @@ export function fetchSecrets({ cluster }: Scene, box: SimHost, { clock }: WorkHo
       answerMs,
       paths.map(() => outage("no member answers")),
     );
-    if (cluster.world.now < Math.max(box.cutUntil.in, box.cutUntil.out)) return;
+    if (cluster.world.now < Math.max(simHost.cutUntil.in, simHost.cutUntil.out)) return;
     const serve = async ({ store, gateway }: Running, back: (then: () => void) => void): Promise<void> => {
       const at = await gateway.barrier(barrierMs);
-      const granted = secretGrants.flatMap((grant) => grant.pathsFor(store.world, box.name));
+      const granted = secretGrants.flatMap((grant) => grant.pathsFor(store.world, simHost.name));
       const answers = paths.map((one) => {
         const sealed = typeof at === "number" && granted.includes(one) ? sealedAt(store.world, one) : undefined;
         const value = sealed && unseal(key, one, sealed);

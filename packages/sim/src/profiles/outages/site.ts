@@ -43,7 +43,7 @@ export interface Start {
 }
 
 export class Site {
-  readonly box: SimHost;
+  readonly simHost: SimHost;
   readonly host: string;
   /** Of the agent's latest process. */
   directory: Directory | undefined;
@@ -56,8 +56,8 @@ export class Site {
   /** By boot, the files of the run folder, which a reboot loses. */
   readonly #runFiles = new Map<string, Map<string, unknown>>();
 
-  constructor(scene: Scene, box: SimHost) {
-    [this.#scene, this.box, this.host] = [scene, box, `192.0.2.${scene.count("sites")}`];
+  constructor(scene: Scene, simHost: SimHost) {
+    [this.#scene, this.simHost, this.host] = [scene, simHost, `192.0.2.${scene.count("sites")}`];
   }
 
   /** Builds the parts of one process of the agent: `hooks` for the agent itself, and `equip`, which adapts the ports of its supervisor. */
@@ -66,7 +66,7 @@ export class Site {
     const memory = this.#runFiles.get(host.boot) ?? new Map<string, unknown>();
     this.#runFiles.set(host.boot, memory);
     const runFolder = new Folder(memory, async (change) => void change());
-    const secrets = new TaskSecrets({ log: host.log, folder: runFolder, key: this.box.key, fetchSecrets });
+    const secrets = new TaskSecrets({ log: host.log, folder: runFolder, key: this.simHost.key, fetchSecrets });
     const holds = new PortHolds({ ...host, folder });
     const directory = (this.directory = new Directory(() => undefined));
     const file = new EndpointsFile({ ...host, folder }, directory);
@@ -132,7 +132,7 @@ export class Site {
     const text = task.template.environment["TOKEN"];
     const token = text && withSecrets(text, task.tenant, kept.read);
     await kept.seal();
-    this.starts.set(task.id, { boot: this.box.boot, count: this.#scene.count("starts"), token });
+    this.starts.set(task.id, { boot: this.simHost.boot, count: this.#scene.count("starts"), token });
     if (token !== undefined && this.#scene.cluster.leader() === undefined) this.#scene.count("startsWithCopiedSecrets");
     return { environment: {}, files: [], userData: undefined };
   }

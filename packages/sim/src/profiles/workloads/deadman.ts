@@ -20,8 +20,8 @@ export class Deadman {
   readonly #programs: Programs;
   readonly #watchdog: Watchdog;
 
-  constructor(scene: Scene, box: SimHost, programs: Programs, watchdog: Watchdog) {
-    [this.#scene, this.#simHost, this.#programs, this.#watchdog] = [scene, box, programs, watchdog];
+  constructor(scene: Scene, simHost: SimHost, programs: Programs, watchdog: Watchdog) {
+    [this.#scene, this.#simHost, this.#programs, this.#watchdog] = [scene, simHost, programs, watchdog];
   }
 
   renew(until: number): void {
@@ -31,23 +31,23 @@ export class Deadman {
   }
 
   #expire(): void {
-    const [box, until] = [this.#simHost, this.leaseUntil];
+    const [simHost, until] = [this.#simHost, this.leaseUntil];
     if (this.#programs.leased.length === 0) return;
     const { cluster } = this.#scene;
-    const couldAct = box.process?.paused === false && cluster.world.now > box.actsSince + stopMs;
-    cluster.observe(() => hold(!couldAct, "a singleton ends with its lease", () => `${box.label} leaves it to the deadman`));
+    const couldAct = simHost.process?.paused === false && cluster.world.now > simHost.actsSince + stopMs;
+    cluster.observe(() => hold(!couldAct, "a singleton ends with its lease", () => `${simHost.label} leaves it to the deadman`));
     if (!this.isStuck) {
       this.#scene.count("deadmanKills");
       for (const { id } of this.#programs.leased) this.ended.add(id);
       return this.#programs.killLeased();
     }
     if (this.#watchdog === undefined) return;
-    box.at(box.now() + this.#watchdog.timeoutMs, () => {
+    simHost.at(simHost.now() + this.#watchdog.timeoutMs, () => {
       if (this.leaseUntil !== until || this.#programs.leased.length === 0) return;
       this.#scene.count("watchdogResets");
-      box.tell("is reset by its watchdog");
-      box.powerOff();
-      box.at(10_000, () => box.start());
+      simHost.tell("is reset by its watchdog");
+      simHost.powerOff();
+      simHost.at(10_000, () => simHost.start());
     });
   }
 }

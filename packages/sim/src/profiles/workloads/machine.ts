@@ -18,14 +18,14 @@ import { hasProgram, offerOf } from "./specs.ts";
 
 /** The machine whose key the node's row holds now. Several machines may have used the node's name. */
 export const findMachine = (rows: World, machines: readonly Machine[], node: string): Machine | undefined =>
-  machines.find(({ box }) => box.key === rows.get(agents, node)?.row.key);
+  machines.find(({ simHost }) => simHost.key === rows.get(agents, node)?.row.key);
 
 /** Lets another profile replace some of the ports (interfaces) that the supervisor gets. */
 export type Equip = (ports: WorkPorts, machine: Machine) => WorkPorts;
 
 /** The workloads' side of one simulated host. It is not a bare machine of the domain `metal`. */
 export class Machine {
-  readonly box: SimHost;
+  readonly simHost: SimHost;
   readonly programs: Programs;
   readonly records = new Map<string, TaskRecord>();
   readonly volumes = new Set<string>();
@@ -35,16 +35,16 @@ export class Machine {
   readonly #scene: Scene;
   readonly #deadmen = new Map<string, Deadman>();
 
-  constructor(scene: Scene, box: SimHost) {
-    [this.#scene, this.box, this.programs] = [scene, box, new Programs(scene, box)];
-    const draw = scene.cluster.stream(`workloads/watchdog ${box.label}`);
+  constructor(scene: Scene, simHost: SimHost) {
+    [this.#scene, this.simHost, this.programs] = [scene, simHost, new Programs(scene, simHost)];
+    const draw = scene.cluster.stream(`workloads/watchdog ${simHost.label}`);
     this.watchdog = draw.chance(0.4) ? undefined : { timeoutMs: draw.pick([2_000, 10_000]), virtual: draw.chance(0.3) };
   }
 
   /** The deadman of the present boot, which is made at its first use. */
   get deadman(): Deadman {
-    const deadman = this.#deadmen.get(this.box.boot) ?? new Deadman(this.#scene, this.box, this.programs, this.watchdog);
-    this.#deadmen.set(this.box.boot, deadman);
+    const deadman = this.#deadmen.get(this.simHost.boot) ?? new Deadman(this.#scene, this.simHost, this.programs, this.watchdog);
+    this.#deadmen.set(this.simHost.boot, deadman);
     return deadman;
   }
 
@@ -99,7 +99,7 @@ export class Machine {
 
   /** Answers a call for bids with the product's scoring. During the faults some answers are late or lost. */
   #bid({ clock }: WorkHost, announcement: Announcement): Promise<BidAnswer> {
-    const [{ name, disk }, { cluster, hasFaults }] = [this.box, this.#scene];
+    const [{ name, disk }, { cluster, hasFaults }] = [this.simHost, this.#scene];
     const lacks = announcement.requests.flatMap(({ needs }) => needs).filter((need) => !this.#meets(need));
     const node = { offer: offerOf(name), reserved: reservedIn(disk.view ?? emptyView), limits: {} };
     const answer = buildBidAnswer(announcement, node, Object.fromEntries(lacks.map((need) => [need, "it is not there"])));
@@ -115,6 +115,6 @@ export class Machine {
     const [kind, name, volume = ""] = need.split(":");
     if (kind === "isolation") return true;
     if (kind === "no-volume") return !this.volumes.has(volume);
-    return kind === "volume" ? this.volumes.has(volume) : hasProgram(this.box.name, name);
+    return kind === "volume" ? this.volumes.has(volume) : hasProgram(this.simHost.name, name);
   }
 }

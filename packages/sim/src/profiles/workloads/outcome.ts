@@ -23,7 +23,7 @@ export class Outcome {
 
   constructor(rows: World, machines: readonly Machine[]) {
     [this.#rows, this.#machines] = [rows, machines];
-    this.#onDuty = machines.filter(({ box }) => !box.retired && takesWork(rows, box.name));
+    this.#onDuty = machines.filter(({ simHost }) => !simHost.retired && takesWork(rows, simHost.name));
   }
 
   /** Compares the programs that run with the placements, and the placements with the workloads' specs. */
@@ -31,7 +31,9 @@ export class Outcome {
     const live = placed(this.#rows, { ended: null });
     const expected = new Set(live.map(({ id, node, run }) => `run ${run} of ${id} on ${node}`));
     const actual = new Set(
-      this.#machines.flatMap(({ box, programs }) => programs.running.map(({ id, run }) => `run ${run} of ${id} on ${box.name}`)),
+      this.#machines.flatMap(({ simHost, programs }) =>
+        programs.running.map(({ id, run }) => `run ${run} of ${id} on ${simHost.name}`),
+      ),
     );
     return [
       ...[...expected].filter((one) => !actual.has(one)).map((one) => `${one} is missing`),
@@ -48,7 +50,7 @@ export class Outcome {
     const rows = this.#rows;
     const sums = [
       rows.sumBy(placements, "tenant", tenant),
-      ...this.#machines.map(({ box }) => rows.sumBy(placements, "node", box.name)),
+      ...this.#machines.map(({ simHost }) => rows.sumBy(placements, "node", simHost.name)),
     ];
     return [
       ...[workloads, placements, volumes, auctions].flatMap(({ name }) =>
@@ -58,8 +60,8 @@ export class Outcome {
       ...[...rows.all(agents)]
         .filter(({ id, row }) => row.duty === "draining" && !isInstalled(id))
         .map(({ id }) => `the drain of ${id}`),
-      ...this.#machines.flatMap(({ box, records }) =>
-        box.retired ? [] : Array.from(records.keys(), (id) => `the record of ${id}`),
+      ...this.#machines.flatMap(({ simHost, records }) =>
+        simHost.retired ? [] : Array.from(records.keys(), (id) => `the record of ${id}`),
       ),
       ...this.gaps(),
     ];
@@ -74,7 +76,7 @@ export class Outcome {
   #gapsOf(workload: string, row: WorkloadRow): readonly string[] {
     const [rows, { spec }] = [this.#rows, row];
     const isWanted = row.wanted === "running" && !isBetweenRuns(row);
-    const slots = spec.type === "daemon" ? this.#onDuty.map(({ box }) => box.name) : slotsOf(spec);
+    const slots = spec.type === "daemon" ? this.#onDuty.map(({ simHost }) => simHost.name) : slotsOf(spec);
     // A daemon is the last to leave a node, so it is no surplus while other workloads are there.
     const staysLast = ({ node }: Placed): boolean =>
       spec.type === "daemon" && placed(rows, { node, ended: null }).some(({ workloadType }) => workloadType !== "daemon");
@@ -96,7 +98,7 @@ export class Outcome {
     const hasQuota = isWithinQuota(this.#rows, spec, 1);
     const free = this.#onDuty
       .filter((machine) => hasQuota && this.#fits(machine, workload, slot, spec))
-      .map(({ box }) => box.name);
+      .map(({ simHost }) => simHost.name);
     if (second !== undefined) return `${workload}.${slot} runs twice`;
     if (current === undefined) {
       const isDone = (last?.ended === "succeeded" || last?.ended === "failed") && last.report?.state.run === run && !last.retired;
@@ -113,7 +115,7 @@ export class Outcome {
    * may preempt counts as free.
    */
   #fits(
-    { box: { name }, volumes: data }: Machine,
+    { simHost: { name }, volumes: data }: Machine,
     workload: string,
     slot: string,
     { type, template, priority }: WorkloadSpec,

@@ -40,20 +40,20 @@ export class ProgramRules {
 
   checkLeases(): void {
     for (const machine of this.#machines) {
-      if (machine.box.jobs.mayRunSingletons || machine.box.kernel.paused || machine.deadman.isStuck) continue;
+      if (machine.simHost.jobs.mayRunSingletons || machine.simHost.kernel.paused || machine.deadman.isStuck) continue;
       const { singletons, leased } = machine.programs;
-      hold(leased.length === 0, "a singleton ends with its lease", () => `${machine.box.label} runs ${idsOf(leased)}`);
+      hold(leased.length === 0, "a singleton ends with its lease", () => `${machine.simHost.label} runs ${idsOf(leased)}`);
       if (singletons.length > 0) this.#scene.count("runsOn");
     }
   }
 
   beforeStart(machine: Machine, task: Task): void {
     const { running, latest } = machine.programs;
-    const why = (): string => `${machine.box.label} starts ${task.id} beside ${idsOf(running)}`;
+    const why = (): string => `${machine.simHost.label} starts ${task.id} beside ${idsOf(running)}`;
     hold(!this.#ended.has(task.id), "a placement that has ended does not run", why);
     hold(!running.some(({ id }) => id === task.id), "a placement has one program", why);
     const reserved = [...running, task].filter(({ id }) => !this.#fenced.has(id));
-    hold(memoryOf(reserved) <= roomOf(machine.box.name), "no node is overbooked", why);
+    hold(memoryOf(reserved) <= roomOf(machine.simHost.name), "no node is overbooked", why);
     const before = latest.get(task.id);
     const wasDone = before?.exit?.code === 0 && !before.signalled && before.task.run === task.run;
     hold(!wasDone, "what has succeeded does not run again", why);
@@ -69,7 +69,7 @@ export class ProgramRules {
       hold(
         twin === undefined,
         "no singleton runs twice",
-        () => `${task.id} on ${machine.box.label}, ${twin?.id} on ${other.box.label}`,
+        () => `${task.id} on ${machine.simHost.label}, ${twin?.id} on ${other.simHost.label}`,
       );
     }
     const last = this.#ranOn.get(instance) ?? { machine, index: 0 };

@@ -31,9 +31,9 @@ export class Programs {
   readonly #simHost: SimHost;
   readonly #draw: Stream;
 
-  constructor(scene: Scene, box: SimHost) {
-    [this.#scene, this.#simHost] = [scene, box];
-    this.#draw = scene.cluster.stream(`workloads/programs ${box.label}`);
+  constructor(scene: Scene, simHost: SimHost) {
+    [this.#scene, this.#simHost] = [scene, simHost];
+    this.#draw = scene.cluster.stream(`workloads/programs ${simHost.label}`);
   }
 
   get running(): readonly Task[] {

@@ -36,14 +36,14 @@ export class Workloads {
     return this.scene.counts;
   }
 
-  machineOf(box: SimHost): Machine {
-    const machine = this.machines.find((each) => each.box === box) ?? new Machine(this.scene, box);
+  machineOf(simHost: SimHost): Machine {
+    const machine = this.machines.find((each) => each.simHost === simHost) ?? new Machine(this.scene, simHost);
     if (!this.machines.includes(machine)) this.machines.push(machine);
     return machine;
   }
 
-  readonly workOf = (box: SimHost, host: WorkHost, equip?: Equip): HostWork => {
-    const machine = this.machineOf(box);
+  readonly workOf = (simHost: SimHost, host: WorkHost, equip?: Equip): HostWork => {
+    const machine = this.machineOf(simHost);
     return machine.supervise(
       host,
       (task) => this.scene.cluster.observe(() => this.#programRules.beforeStart(machine, task)),
@@ -71,8 +71,9 @@ export class Workloads {
       [...rows.all(workloads)].filter(({ row }) => row.wanted === "running" && row.spec.schedule !== undefined);
     const runs = counts["WorkloadRunDue"];
     await must("all that fits runs, and nothing else", () => {
-      for (const { id, row } of this.scene.boxRows)
-        if (!row.left && !this.machines.some(({ box }) => !box.retired && box.key === row.key)) cluster.order(giveUp(id));
+      for (const { id, row } of this.scene.agentRows)
+        if (!row.left && !this.machines.some(({ simHost }) => !simHost.retired && simHost.key === row.key))
+          cluster.order(giveUp(id));
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
     });
@@ -103,10 +104,12 @@ export class Workloads {
 
   #strikeWinner(node: string): void {
     const draw = this.scene.cluster.stream("workloads/winners");
-    const winner = this.machines.find(({ box }) => box.name === node && !box.spared && box.process?.paused === false);
+    const winner = this.machines.find(
+      ({ simHost }) => simHost.name === node && !simHost.spared && simHost.process?.paused === false,
+    );
     if (winner === undefined || !this.scene.hasFaults || !draw.chance(this.#plan.deadWinners)) return;
     this.scene.count("deadWinners");
-    reboot(this.scene, winner.box, draw);
+    reboot(this.scene, winner.simHost, draw);
   }
 
   /**

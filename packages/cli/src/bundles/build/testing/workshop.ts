@@ -50,7 +50,7 @@ export class Workshop {
       launcher: { path: this.path("launcher"), version: "0.6.0", nodeVersion: "24.0.0", architecture: "amd64" },
       sign: () => Promise.resolve([]),
       env: {},
-      say: () => undefined,
+      report: () => undefined,
       warn: () => undefined,
       ...options,
     });

@@ -23,7 +23,7 @@ export function makeGatherBench() {
   onTestFinished(remove);
   const [pins, warnings] = [new Map<string, readonly string[]>(), [] as string[]];
   const env: NodeJS.ProcessEnv = { PATH: `${dirname(helmProgram)}:/usr/bin:/bin`, HOME: folder, PIP_CONFIG_FILE: "/dev/null" };
-  const downloader = { cache: join(folder, "cache"), env, say: () => {} };
+  const downloader = { cache: join(folder, "cache"), env, report: () => {} };
   const pinList: GatherContext["pinList"] = async (name, find) => pins.get(name) ?? pins.set(name, await find()).get(name)!;
   const pin: GatherContext["pin"] = async (name, find) => (await pinList(name, async () => [await find()])).join("");
   async function gather(kind: ComponentKind, sections: string) {

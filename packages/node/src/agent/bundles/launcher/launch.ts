@@ -41,7 +41,7 @@ export interface LauncherOptions {
 }
 
 /** What a run depends on besides the host's files. */
-export interface Surroundings {
+export interface LaunchEnvironment {
   readonly planners: Planners;
   readonly now: () => number;
   /** In place of the host's programs. */
@@ -60,14 +60,14 @@ type Ending = Omit<LauncherResult, "bundle">;
 
 export class Launch {
   readonly #options: LauncherOptions;
-  readonly #surroundings: Surroundings;
+  readonly #environment: LaunchEnvironment;
   readonly #root: string;
   readonly #signal: AbortSignal;
   #bundle: BundleName | null;
 
-  constructor(options: LauncherOptions, surroundings: Surroundings) {
+  constructor(options: LauncherOptions, environment: LaunchEnvironment) {
     this.#options = options;
-    this.#surroundings = surroundings;
+    this.#environment = environment;
     this.#root = options.root ?? "/";
     this.#signal = options.signal ?? new AbortController().signal;
     this.#bundle = options.source === undefined ? null : nameBundle(options.source);
@@ -106,7 +106,7 @@ export class Launch {
     const release = await lockState(this.#root, "exclusive");
     try {
       const ending = await this.#change().catch((error: unknown) => this.#stopped("refused", error));
-      const past = { verb: this.#options.verb, at: this.#surroundings.now(), ...this.#toResult(ending) };
+      const past = { verb: this.#options.verb, at: this.#environment.now(), ...this.#toResult(ending) };
       if (ending.outcome !== "unchanged" && ending.outcome !== "staged")
         await addToHistory(this.#root, past).catch((error: unknown) => this.#note(`no history was kept: ${errorText(error)}`));
       return ending;
@@ -127,7 +127,7 @@ export class Launch {
     const steps = await this.#plan(run);
     if (steps.length === 0 && isSettled(run)) return { outcome: "unchanged", steps };
     const { verb, bundle } = run;
-    const journal = resumed ?? (await Journal.begin(this.#root, { verb, at: this.#surroundings.now(), bundle }));
+    const journal = resumed ?? (await Journal.begin(this.#root, { verb, at: this.#environment.now(), bundle }));
     try {
       await applyAll(run, journal);
       await this.#commit(run, journal);
@@ -146,7 +146,7 @@ export class Launch {
       this.#signal,
       this.#options,
     ];
-    const { planners, now, run = programRunner(root, signal) } = this.#surroundings;
+    const { planners, now, run = programRunner(root, signal) } = this.#environment;
     if (root === "/" && process.getuid?.() !== 0)
       throw new LauncherFault("preflight", "the launcher needs root", "run it with sudo");
     const installed = await readInstalled(root);
@@ -211,7 +211,7 @@ export class Launch {
   #commit({ bundle, installed }: Run, { beginning: { run, verb } }: Journal): Promise<void> {
     const replaced = installed === null || verb === "rollback" ? undefined : keptOf(installed);
     const previous = installed?.id === bundle.id ? installed.previous : replaced;
-    return writeInstalled(this.#root, { format: 1, run, at: this.#surroundings.now(), ...bundle, ...(previous && { previous }) });
+    return writeInstalled(this.#root, { format: 1, run, at: this.#environment.now(), ...bundle, ...(previous && { previous }) });
   }
 
   async #tidy(journal: Journal, store: Store): Promise<void> {
@@ -231,7 +231,7 @@ export class Launch {
   async #undo(journal: Journal, kinds: readonly ComponentKind[]): Promise<readonly string[]> {
     const faults: string[] = [];
     for (const kind of kinds) {
-      faults.push(...(await journal.undo(kind, this.#surroundings.run ?? programRunner(this.#root))));
+      faults.push(...(await journal.undo(kind, this.#environment.run ?? programRunner(this.#root))));
       this.#emit({ type: "undone", kind });
     }
     return faults;

@@ -1,11 +1,11 @@
 /** The launcher as its callers see it: `aetherd bundle`, and the agent. */
 import { planners } from "../planners.ts";
 import type { LauncherResult } from "./events.ts";
-import { Launch, type LauncherOptions, type Surroundings } from "./launch.ts";
+import { Launch, type LauncherOptions, type LaunchEnvironment } from "./launch.ts";
 
 /** Never rejects: a refusal or a failure is its result. Tests replace parts of `surroundings`. */
-export const runLauncher = (options: LauncherOptions, surroundings: Partial<Surroundings> = {}): Promise<LauncherResult> =>
-  new Launch(options, { planners, now: Date.now, ...surroundings }).run();
+export const runLauncher = (options: LauncherOptions, environment: Partial<LaunchEnvironment> = {}): Promise<LauncherResult> =>
+  new Launch(options, { planners, now: Date.now, ...environment }).run();
 
 /** Returns to the bundle before the installed one, from the store. An upgrade that was cut is undone instead. */
 export const rollBack = (options: Omit<LauncherOptions, "verb" | "source">): Promise<LauncherResult> =>

@@ -7,7 +7,7 @@ import { makeKey } from "@aether/core/internal/identity/signature/testing/keys";
 import { makeTestBundle, type TestBundleOptions } from "../../../host/role-bundle/testing/test-bundle.ts";
 import type { LauncherHost, RunOptions, Words } from "../launcher/component.ts";
 import type { LauncherEvent, Verb } from "../launcher/events.ts";
-import type { LauncherOptions, Surroundings } from "../launcher/launch.ts";
+import type { LauncherOptions, LaunchEnvironment } from "../launcher/launch.ts";
 import { runLauncher } from "../launcher/run.ts";
 
 export const testKey = makeKey("release");
@@ -27,7 +27,7 @@ type Answer = Partial<Awaited<ReturnType<LauncherHost["run"]>>>;
 export type FakePrograms = Record<string, (args: readonly string[], options: RunOptions) => Answer | Promise<Answer>>;
 
 /** It is removed when the test ends. */
-export function makeFakeRoot(programs: FakePrograms = {}, surroundings: Partial<Surroundings> = {}) {
+export function makeFakeRoot(programs: FakePrograms = {}, surroundings: Partial<LaunchEnvironment> = {}) {
   const root = mkdtempSync(join(tmpdir(), "aether-root-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const write = (path: string, content: string | Uint8Array, mode = 0o644): void => {

@@ -22,16 +22,16 @@ export function startProgram(name: string, [program = "", ...words]: readonly st
   signal.throwIfAborted();
   const child = spawn(program, words, { env: toolEnvironment(), stdio: ["pipe", "pipe", "pipe", "pipe"] });
   const [{ stdin, stdout, stderr }, extra] = [child, child.stdio[3] as Duplex];
-  let said = "";
+  let output = "";
   // rsync names the cause first, and then only that it has failed.
-  stderr.setEncoding("utf8").on("data", (more: string) => (said = (said + more).slice(0, wordsCharsMax)));
+  stderr.setEncoding("utf8").on("data", (more: string) => (output = (output + more).slice(0, wordsCharsMax)));
   for (const stream of [stdin, stdout, extra]) stream.on("error", () => undefined);
   // rsync keeps the part of a file that it has if it gets this signal.
   signal.addEventListener("abort", () => [child.kill("SIGTERM"), stdin.destroy(), stdout.destroy(), extra.destroy()]);
   const ended = once(child, "exit").then(
     ([code]: unknown[]) => {
       signal.throwIfAborted();
-      const why = /^Error: /m.test(said) ? lastWords(said) : said.trim().split("\n").slice(0, 2).join("; ");
+      const why = /^Error: /m.test(output) ? lastWords(output) : output.trim().split("\n").slice(0, 2).join("; ");
       if (code !== 0) throw new ToolError(`${name} failed: ${why || "it was killed"}`, code as number | null);
     },
     (error: NodeJS.ErrnoException) => {

@@ -40,16 +40,16 @@ export class ChunkStore {
    * begins with `sample`, by default 1 in 256. A damaged chunk is left out, so that it is sent again.
    */
   async inventory(sample = drawSample()): Promise<readonly string[]> {
-    const sound: string[] = [];
+    const intact: string[] = [];
     for (const folder of ["chunks", "new"]) {
       await mkdir(join(this.path, folder), { recursive: true, mode: 0o700 });
       for (const digest of await this.#names(folder)) {
         const isTrusted = folder === "chunks" && !digest.startsWith(sample);
-        if (isTrusted || (await this.chunk(digest, folder)) !== null) sound.push(digest);
+        if (isTrusted || (await this.chunk(digest, folder)) !== null) intact.push(digest);
         else if (folder === "new") await rm(join(this.path, folder, digest));
       }
     }
-    return sound;
+    return intact;
   }
 
   async add(bytes: Buffer): Promise<void> {

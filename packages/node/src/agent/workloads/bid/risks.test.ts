@@ -14,8 +14,8 @@ if (process.getuid?.() === 0) chownSync(memberFolder, 54_321, 54_321);
 const member = String(statSync(memberFolder).uid);
 afterAll(() => rmSync(machine, { recursive: true }));
 
-const refusalOf = (template: Partial<Template>, changes = {}) =>
-  new Risks({ node: "n1", memberFolder, labels: () => ({}), ...changes }).refusalOf(assignmentOf(template), async () => null);
+const findRefusal = (template: Partial<Template>, changes = {}) =>
+  new Risks({ node: "n1", memberFolder, labels: () => ({}), ...changes }).findRefusal(assignmentOf(template), async () => null);
 const mounting = (source: string): Partial<Template> => ({ kind: "container", mounts: [{ source, path: "/m", readOnly: true }] });
 
 describe("a member's node", () => {
@@ -25,9 +25,11 @@ describe("a member's node", () => {
   it.each([...[member, ...asRoot].map((user) => ({ user })), ...mounts.map(mounting)])(
     "refuses what could read the cluster secret, unless an operator allows it: %#",
     async (template) => {
-      expect(await refusalOf(template)).toMatch(/cluster secret; to accept that: aether node label n1 allow-member-access=yes$/);
-      expect(await refusalOf(template, { labels: () => ({ "allow-member-access": "yes" }) })).toBeNull();
-      expect(await refusalOf(template, { memberFolder: undefined })).toBeNull();
+      expect(await findRefusal(template)).toMatch(
+        /cluster secret; to accept that: aether node label n1 allow-member-access=yes$/,
+      );
+      expect(await findRefusal(template, { labels: () => ({ "allow-member-access": "yes" }) })).toBeNull();
+      expect(await findRefusal(template, { memberFolder: undefined })).toBeNull();
     },
   );
 
@@ -36,16 +38,16 @@ describe("a member's node", () => {
     const volume = { name: "data", path: "/data", sizeBytes: 1, driver: "folder" } as const;
     const located = [{ ...volume, location: "/mnt/a" }, { ...volume, driver: "nfs", location: "nas:/a" } as const];
     for (const template of [{ user: "54322:disk" }, mounting("/etc/cron.d"), ...located.map((one) => ({ volumes: [one] }))]) {
-      expect(await refusalOf(template)).toBeNull();
-      expect(await refusalOf(template, signed)).toMatch(/^with signers, any .* allow-member-access=yes$/);
-      expect(await refusalOf(template, { ...signed, labels: () => ({ "allow-member-access": "yes" }) })).toBeNull();
-      expect(await refusalOf(template, { ...signed, memberFolder: undefined })).toBeNull();
+      expect(await findRefusal(template)).toBeNull();
+      expect(await findRefusal(template, signed)).toMatch(/^with signers, any .* allow-member-access=yes$/);
+      expect(await findRefusal(template, { ...signed, labels: () => ({ "allow-member-access": "yes" }) })).toBeNull();
+      expect(await findRefusal(template, { ...signed, memberFolder: undefined })).toBeNull();
     }
     for (const template of [
       { volumes: [volume] },
       { kind: "container", user: "0", volumes: [{ ...volume, owner: "0" }] } as const,
     ])
-      expect(await refusalOf(template, signed)).toBeNull();
+      expect(await findRefusal(template, signed)).toBeNull();
   });
 
   it("takes other users and folders, and a container whose user has the member's number", async () => {
@@ -56,6 +58,6 @@ describe("a member's node", () => {
       mounting(`${memberFolder}-data`),
       { kind: "container", user: "0", volumes } as const,
     ];
-    expect(await Promise.all(templates.map((template) => refusalOf(template)))).toEqual([null, null, null, null]);
+    expect(await Promise.all(templates.map((template) => findRefusal(template)))).toEqual([null, null, null, null]);
   });
 });

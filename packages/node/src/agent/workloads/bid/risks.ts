@@ -54,7 +54,7 @@ export class Risks {
   }
 
   /** The same when the placement arrives: a bid does not wait for a slow probe, and a label may have gone since. */
-  async refusalOf({ template, isolation = [] }: Assignment, lackOf: (need: string) => Promise<string | null>) {
+  async findRefusal({ template, isolation = [] }: Assignment, lackOf: (need: string) => Promise<string | null>) {
     const probed: Record<string, string> = {};
     for (const need of isolation) await lackOf(need).then((why) => why !== null && (probed[need] = why));
     return Object.values(await this.lacks([{ needs: requiredCapabilities(template, undefined) }], probed))[0] ?? null;

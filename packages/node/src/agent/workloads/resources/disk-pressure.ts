@@ -51,7 +51,7 @@ export class DiskPressure {
   }
 
   /** A volume outlives an eviction, and the next instance would go on filling the disk. */
-  async refusalOf(assignment: Assignment): Promise<string | null> {
+  async findRefusal(assignment: Assignment): Promise<string | null> {
     const excesses = await measureExcesses(assignment.tenant === null ? [] : this.#volumesOf(assignment));
     const volume = excesses.find((excess) => excess.share >= share.excess);
     if (volume === undefined) return null;

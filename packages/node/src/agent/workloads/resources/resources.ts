@@ -30,7 +30,7 @@ interface Sources extends VolumeSources {
   readonly address: () => Promise<string>;
   readonly lackOf: (need: string) => Promise<string | null>;
   /** Why the node must not take it, although it could. */
-  readonly refusalOf?: (assignment: Assignment) => Promise<string | null>;
+  readonly findRefusal?: (assignment: Assignment) => Promise<string | null>;
   /** Ends the tenants' processes that listen at its fixed ports. */
   readonly evictSquatters?: (template: Assignment["template"]) => Promise<void>;
 }
@@ -48,7 +48,7 @@ export class Resources {
   async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
     const { template } = assignment;
     // Check again, because the bid may not have waited for a slow probe.
-    const lack = (await this.#s.lackOf(runtimeNameOf(assignment))) ?? (await this.#s.refusalOf?.(assignment)) ?? null;
+    const lack = (await this.#s.lackOf(runtimeNameOf(assignment))) ?? (await this.#s.findRefusal?.(assignment)) ?? null;
     if (lack !== null) throw new Error(lack);
     const account = await accountFor(assignment);
     const isOpen = account === undefined && (await opensFolder(template));

@@ -43,8 +43,8 @@ export class Launcher {
    * start.
    */
   guardOf: GuardOf = async () => null;
-  /** The running programs that are polled for their end, by task folder. `look` polls at once. */
-  readonly #watches = new Map<string, { readonly exited: Promise<Exit>; readonly look: () => void }>();
+  /** The running programs that are polled for their end, by task folder. `poll` polls at once. */
+  readonly #watches = new Map<string, { readonly exited: Promise<Exit>; readonly poll: () => void }>();
 
   constructor(dataDir: string) {
     this.#dataDir = dataDir;
@@ -90,7 +90,7 @@ export class Launcher {
       child.stderr.once("data", (line: Buffer) => resolve(line.toString().trim()));
       child.stderr.once("close", () => resolve("its shim has ended; check that sh, setsid and dd are installed"));
     });
-    child.once("exit", () => this.#watches.get(folder)?.look()).unref();
+    child.once("exit", () => this.#watches.get(folder)?.poll()).unref();
     child.stdin.on("error", () => undefined);
     try {
       const shim = processOf(child.pid ?? 0);
@@ -113,7 +113,7 @@ export class Launcher {
     if (leaderOf(task) === null) return { state: "absent" };
     if (runs(task, launch)) return { state: "running", exited: this.#watch(task, launch), unenforced: launch.unenforced };
     const watch = this.#watches.get(task.folder);
-    watch?.look();
+    watch?.poll();
     return { state: "exited", exit: await (watch?.exited ?? sweep(task, launch)) };
   }
 
@@ -130,7 +130,7 @@ export class Launcher {
     if (signal !== null) signalGroup(leader, signal);
     for (let polls = 0; ; polls++) {
       if ((await Promise.race([seen.exited, sleep(backoffMs(pollMs.ending, polls, 100), null)])) !== null) return;
-      this.#watches.get(task.folder)?.look();
+      this.#watches.get(task.folder)?.poll();
       // Once the cgroups are empty, the grace is cut short: the shim would also wait for zombies.
       const isEmpty = cgroups.length > 0 && !isAlive(leader) && cgroups.flatMap(pidsIn).length === 0;
       if (performance.now() < killAt && !isEmpty) continue;
@@ -162,7 +162,7 @@ export class Launcher {
     const known = this.#watches.get(task.folder);
     if (known !== undefined) return known.exited;
     const [ended, leader] = [Promise.withResolvers<void>(), leaderOf(task)];
-    const look = (): void => {
+    const poll = (): void => {
       if (isAlive(leader) || runs(task, launch)) return;
       clearInterval(timer);
       // The shim does this too, unless it was killed.
@@ -171,9 +171,9 @@ export class Launcher {
     };
     // A shim that is a child of this process is checked at its exit anyway, so it is polled less often.
     const isOwn = processOf(launch.shim?.pid ?? 0)?.parent === process.pid;
-    const timer = setInterval(look, pollMs.running + (isOwn ? pollMs.perWatch * this.#watches.size : 0)).unref();
+    const timer = setInterval(poll, pollMs.running + (isOwn ? pollMs.perWatch * this.#watches.size : 0)).unref();
     const exited = ended.promise.then(() => sweep(task, launch)).finally(() => this.#watches.delete(task.folder));
-    this.#watches.set(task.folder, { exited, look });
+    this.#watches.set(task.folder, { exited, poll });
     return exited;
   }
 }

@@ -122,8 +122,8 @@ export async function lackOfProgram(program: string, path = searchPath, cwd = "/
   const isPath = program.includes("/");
   const isProgram = async (file: string): Promise<boolean> =>
     access(file, constants.X_OK).then(async () => (await stat(file)).isFile());
-  const looks = (isPath ? [""] : path.split(":")).map((folder) => isProgram(resolve(cwd, folder, program)).catch(() => false));
-  if ((await Promise.all(looks)).includes(true)) return null;
+  const probes = (isPath ? [""] : path.split(":")).map((folder) => isProgram(resolve(cwd, folder, program)).catch(() => false));
+  if ((await Promise.all(probes)).includes(true)) return null;
   return isPath ? `${program} is missing or not executable` : `${program} is not installed`;
 }
 

@@ -16,7 +16,7 @@ interface Runner {
   readonly record: TaskRecord;
   wake(): void;
 }
-type Save = (changes: Partial<TaskRecord>, news?: Partial<PlacementReport>) => Promise<void>;
+type Save = (changes: Partial<TaskRecord>, reported?: Partial<PlacementReport>) => Promise<void>;
 
 /** A guest can eject a disk by itself, or obey a request that was taken back. */
 const againMs = { waiting: 2_000, plugged: 30_000 };

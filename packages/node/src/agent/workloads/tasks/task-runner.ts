@@ -48,7 +48,7 @@ export class TaskRunner {
 
   constructor(ports: WorkPorts, node: Supervision, record: TaskRecord) {
     [this.#p, this.#node, this.#record] = [ports, node, record];
-    this.#disks = new AttachedDisks(ports, node, this, (changes, news) => this.#save(changes, news));
+    this.#disks = new AttachedDisks(ports, node, this, (changes, reported) => this.#save(changes, reported));
     this.#secrets = new SecretWait(ports, (why, retryInMs) => {
       this.#tell({ message: `it waits for its secrets: ${why}` });
       this.#wakeAfter(retryInMs);
@@ -357,16 +357,16 @@ export class TaskRunner {
   }
 
   /** The changes count only once they are stored. */
-  async #save(changes: Partial<TaskRecord>, news: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
-    await this.#p.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...news } });
+  async #save(changes: Partial<TaskRecord>, reported: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
+    await this.#p.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...reported } });
     this.#record = { ...this.#record, ...changes, report: this.#record.report };
-    this.#tell(news);
+    this.#tell(reported);
     this.#isDue = true;
   }
 
-  #tell(news: Partial<PlacementReport>): void {
+  #tell(reported: Partial<PlacementReport>): void {
     const { id, report: before } = this.#record;
-    const report = { ...before, ...news };
+    const report = { ...before, ...reported };
     if (isDeepStrictEqual(report, before)) return;
     this.#record = { ...this.#record, report };
     if (report.phase !== before.phase) this.#p.log.info(`task-${report.phase}`, { task: id, why: report.message });

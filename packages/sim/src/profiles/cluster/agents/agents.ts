@@ -30,17 +30,17 @@ export class Agents {
     cluster.history.onEntry = (events, index) => cluster.observe(() => rules.committed(events, index));
     this.#ports = {
       workOf,
-      dial: (box, address, certificate, events) =>
+      dial: (simHost, address, certificate, events) =>
         new Connection({
           scene,
-          box,
-          member: box.system.canDial ? hubs.at(nameAt(address)) : undefined,
+          simHost,
+          member: simHost.system.canDial ? hubs.at(nameAt(address)) : undefined,
           certificate,
           events,
-          rules: new SessionRules(scene, rules, box),
+          rules: new SessionRules(scene, rules, simHost),
         }),
-      onOrders: (box, orders) => cluster.observe(() => rules.checkOrders(box, orders)),
-      onObeyed: (box) => cluster.observe(() => rules.checkWork(box)),
+      onOrders: (simHost, orders) => cluster.observe(() => rules.checkOrders(simHost, orders)),
+      onObeyed: (simHost) => cluster.observe(() => rules.checkWork(simHost)),
     };
   }
 
@@ -49,42 +49,42 @@ export class Agents {
   }
 
   start(): void {
-    const addBox = (name: string, secret = ""): SimHost => {
-      const box = new SimHost(this.#scene, this.#ports, name, secret);
-      this.#hosts.push(box);
-      return box;
+    const addHost = (name: string, secret = ""): SimHost => {
+      const simHost = new SimHost(this.#scene, this.#ports, name, secret);
+      this.#hosts.push(simHost);
+      return simHost;
     };
-    new Operator(this.#scene, this.#hosts, addBox).start();
-    injectFaults(this.#scene, this.#hosts, addBox);
+    new Operator(this.#scene, this.#hosts, addHost).start();
+    injectFaults(this.#scene, this.#hosts, addHost);
     if (this.#scene.plan.jitter !== undefined) injectJitter(this.#scene, this.#scene.plan.jitter, this.#hosts);
   }
 
   /** Empty when every living agent is served and recorded, and every other one is lost or has left. */
   unsettled(): readonly string[] {
     const living = this.#hosts.filter(({ retired }) => !retired);
-    const dead = this.#scene.boxRows.filter(({ row }) => !row.left && !living.some(({ key }) => key === row.key));
+    const dead = this.#scene.agentRows.filter(({ row }) => !row.left && !living.some(({ key }) => key === row.key));
     return [
       ...dead.flatMap(({ id, row }) => (row.contact === "lost" ? [] : [`${id} is dead and ${row.contact}`])),
-      ...living.flatMap((box) => this.#lacksOf(box).map((lack) => `${box.label} lacks ${lack}`)),
+      ...living.flatMap((simHost) => this.#lacksOf(simHost).map((lack) => `${simHost.label} lacks ${lack}`)),
     ];
   }
 
-  #lacksOf(box: SimHost): readonly string[] {
+  #lacksOf(simHost: SimHost): readonly string[] {
     const { rows } = this.#scene;
-    const row = rows.get(agents, box.name)?.row;
-    if (box.agent === null || row === undefined) return ["an answer to its join"];
-    if (this.#rules.outSince.has(box.key)) return ["the news that it is out"];
-    const { view, leaseUntil } = box.agent.orders;
-    const [{ running }, { states }] = [box.observe(), box.jobs.observe()];
+    const row = rows.get(agents, simHost.name)?.row;
+    if (simHost.agent === null || row === undefined) return ["an answer to its join"];
+    if (this.#rules.outSince.has(simHost.key)) return ["the news that it is out"];
+    const { view, leaseUntil } = simHost.agent.orders;
+    const [{ running }, { states }] = [simHost.observe(), simHost.jobs.observe()];
     // A copy of its disk may have overwritten a receipt unnoticed.
-    const wasCopied = this.#hosts.some((other) => other !== box && other.key === box.key);
+    const wasCopied = this.#hosts.some((other) => other !== simHost && other.key === simHost.key);
     const readable = Object.entries(states).filter(([thing]) => !wasCopied && !view.refused.includes(thing));
     const has = {
       contact: row.contact === "reachable",
       "a lasting duty": row.duty === "on-duty" || row.duty === "decommissioned" || row.evacuating,
-      "a current view": formatView(view) === this.#rules.views.at(box.name, Infinity),
-      "a lease": box.now() < leaseUntil,
-      "its own receipt": row.report?.stamp.boot === box.boot && row.report.state.running === running.length,
+      "a current view": formatView(view) === this.#rules.views.at(simHost.name, Infinity),
+      "a lease": simHost.now() < leaseUntil,
+      "its own receipt": row.report?.stamp.boot === simHost.boot && row.report.state.running === running.length,
       "the receipts of its jobs": readable.every(
         ([thing, state]) => rows.get(jobs, thing.slice("job/".length))?.row.state === state,
       ),

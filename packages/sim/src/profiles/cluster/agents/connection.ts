@@ -14,7 +14,7 @@ import type { SessionRules } from "./session-rules.ts";
 
 export interface ConnectionParts {
   readonly scene: Scene;
-  readonly box: SimHost;
+  readonly simHost: SimHost;
   /** Undefined: nobody listens. */
   readonly member: Serving | undefined;
   readonly certificate: string | null;
@@ -41,12 +41,12 @@ export class Connection implements Link {
   #reset = false;
 
   constructor(p: ConnectionParts) {
-    const { scene, box, member, certificate, events } = (this.#p = p);
+    const { scene, simHost, member, certificate, events } = (this.#p = p);
     this.#draw = scene.cluster.stream("agents/connections");
-    this.#receivers = { out: member?.process ?? null, in: box.process };
-    const { boot } = box;
+    this.#receivers = { out: member?.process ?? null, in: simHost.process };
+    const { boot } = simHost;
     // A machine that loses power closes nothing.
-    box.process?.onDeath(() => box.boot === boot && this.close());
+    simHost.process?.onDeath(() => simHost.boot === boot && this.close());
     member?.process.onDeath(() => !this.#closed && this.#draw.chance(0.5) && this.#hangUp("reset"));
     if (member === undefined) this.#hangUp("refused");
     this.#carry("out", () => {
@@ -74,9 +74,10 @@ export class Connection implements Link {
    * an older epoch than the agent has. Some members are made to skip the barrier here, because the agent must not depend on it.
    */
   #greet(hello: string): void {
-    const { scene, box, member, rules } = this.#p;
+    const { scene, simHost, member, rules } = this.#p;
     if (member === undefined) return;
-    member.skipsBarrier = this.#mayFail() && isBehind(member, box) && !this.#closed && this.#draw.chance(scene.plan.oldEpochs);
+    member.skipsBarrier =
+      this.#mayFail() && isBehind(member, simHost) && !this.#closed && this.#draw.chance(scene.plan.oldEpochs);
     rules.withoutBarrier = member.skipsBarrier;
     this.#accepted?.onFrame(hello);
     member.skipsBarrier = false;
@@ -99,7 +100,7 @@ export class Connection implements Link {
   }
 
   #mayFail(): boolean {
-    return this.#p.scene.hasFaults && !this.#p.box.spared;
+    return this.#p.scene.hasFaults && !this.#p.simHost.spared;
   }
 
   /** Draws the faults of one frame: it may be held up for as much as 20 s, or reset the connection. False when the frame is lost. */
@@ -122,7 +123,7 @@ export class Connection implements Link {
     const { world, network } = this.#p.scene.cluster;
     const receiver = this.#receivers[way];
     if (receiver === null) return;
-    const leavesAt = Math.max(world.now, this.#busyUntil[way], this.#p.box.cutUntil[way]);
+    const leavesAt = Math.max(world.now, this.#busyUntil[way], this.#p.simHost.cutUntil[way]);
     this.#busyUntil[way] = leavesAt + this.#draw.around(network.faults.meanMs);
     const { jitter } = this.#p.scene.plan;
     if (jitter !== undefined) this.#busyUntil[way] += retransmissionsMs(jitter.loss, this.#draw);

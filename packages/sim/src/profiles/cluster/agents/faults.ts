@@ -3,14 +3,14 @@ import type { Stream } from "../../../world/stream.ts";
 import type { SimHost } from "./sim-host.ts";
 import type { Scene } from "./scene.ts";
 
-type Fault = (scene: Scene, box: SimHost, draw: Stream) => void;
+type Fault = (scene: Scene, simHost: SimHost, draw: Stream) => void;
 
-export function injectFaults(scene: Scene, boxes: readonly SimHost[], addBox: (name: string) => SimHost): void {
+export function injectFaults(scene: Scene, simHosts: readonly SimHost[], addHost: (name: string) => SimHost): void {
   const { plan } = scene;
   const inject = (name: string, perS: number, fault: Fault): void => {
     const draw = scene.cluster.stream(`agents/${name}`);
-    scene.repeat(name, perS * plan.boxes, () => {
-      const exposed = boxes.filter(({ spared, process }) => !spared && process?.paused === false);
+    scene.repeat(name, perS * plan.simHosts, () => {
+      const exposed = simHosts.filter(({ spared, process }) => !spared && process?.paused === false);
       if (exposed.length === 0) return;
       scene.count(name);
       fault(scene, draw.pick(exposed), draw);
@@ -18,7 +18,7 @@ export function injectFaults(scene: Scene, boxes: readonly SimHost[], addBox: (n
   };
   inject("kills", 0.6 * plan.crashesPerS, kill);
   inject("reboots", 0.35 * plan.crashesPerS, reboot);
-  inject("deaths", 0.05 * plan.crashesPerS, (_, box) => destroy(box));
+  inject("deaths", 0.05 * plan.crashesPerS, (_, simHost) => destroy(simHost));
   inject("suspends", plan.suspendsPerS, suspend);
   inject("cuts", plan.cutsPerS / 2, cut("in", "out"));
   inject("cutsIn", plan.cutsPerS / 4, cut("in"));
@@ -26,9 +26,9 @@ export function injectFaults(scene: Scene, boxes: readonly SimHost[], addBox: (n
   scene.repeat("hangs", plan.hangsPerS, () => hangDisks(scene));
   scene.repeat("time steps", plan.timeStepsPerS, () => stepTime(scene));
   inject("badDisks", plan.badDisksPerS, spoilDisk);
-  inject("copies", plan.copiesPerS, (_, box, draw) => {
-    if (box.agent !== null && !boxes.some((other) => other !== box && other.key === box.key))
-      copy(scene, box, addBox(box.name), draw);
+  inject("copies", plan.copiesPerS, (_, simHost, draw) => {
+    if (simHost.agent !== null && !simHosts.some((other) => other !== simHost && other.key === simHost.key))
+      copy(scene, simHost, addHost(simHost.name), draw);
   });
 }
 
@@ -36,42 +36,42 @@ export function injectFaults(scene: Scene, boxes: readonly SimHost[], addBox: (n
 const lengthMs = (draw: Stream): number =>
   draw.pick([draw.between(50, 3_000), draw.between(22_000, 32_000), draw.between(3_000, 60_000)]);
 
-export const kill: Fault = (scene, box, draw) => {
-  box.tell("is killed");
-  box.kill();
-  scene.beforeEnd(draw.chance(0.7) ? draw.between(50, 2_000) : lengthMs(draw), () => box.start());
+export const kill: Fault = (scene, simHost, draw) => {
+  simHost.tell("is killed");
+  simHost.kill();
+  scene.beforeEnd(draw.chance(0.7) ? draw.between(50, 2_000) : lengthMs(draw), () => simHost.start());
 };
 
-export const reboot: Fault = (scene, box, draw) => {
-  box.tell("loses power");
-  box.powerOff();
-  scene.beforeEnd(lengthMs(draw), () => box.start());
+export const reboot: Fault = (scene, simHost, draw) => {
+  simHost.tell("loses power");
+  simHost.powerOff();
+  scene.beforeEnd(lengthMs(draw), () => simHost.start());
 };
 
-export function destroy(box: SimHost): void {
-  box.powerOff();
-  box.retire("is destroyed");
+export function destroy(simHost: SimHost): void {
+  simHost.powerOff();
+  simHost.retire("is destroyed");
 }
 
-export const suspend: Fault = (scene, box, draw) => {
+export const suspend: Fault = (scene, simHost, draw) => {
   const ms = lengthMs(draw);
-  box.tell(`is suspended for ${ms.toFixed(0)} ms`);
-  scene.beforeEnd(ms, box.hang());
+  simHost.tell(`is suspended for ${ms.toFixed(0)} ms`);
+  scene.beforeEnd(ms, simHost.hang());
 };
 
 export const cut =
   (...ways: readonly ("in" | "out")[]): Fault =>
-  ({ cluster }, box, draw) => {
+  ({ cluster }, simHost, draw) => {
     const ms = lengthMs(draw);
-    box.tell(`is cut off (${ways.join()}) for ${ms.toFixed(0)} ms`);
-    for (const way of ways) box.cutUntil[way] = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
+    simHost.tell(`is cut off (${ways.join()}) for ${ms.toFixed(0)} ms`);
+    for (const way of ways) simHost.cutUntil[way] = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
   };
 
-export const spoilDisk: Fault = (scene, box, draw) => {
+export const spoilDisk: Fault = (scene, simHost, draw) => {
   const ms = lengthMs(draw);
-  box.diskFault = draw.pick(["slow", "full"] as const);
-  box.tell(`has a ${box.diskFault} disk for ${ms.toFixed(0)} ms`);
-  scene.beforeEnd(ms, () => (box.diskFault = null));
+  simHost.diskFault = draw.pick(["slow", "full"] as const);
+  simHost.tell(`has a ${simHost.diskFault} disk for ${ms.toFixed(0)} ms`);
+  scene.beforeEnd(ms, () => (simHost.diskFault = null));
 };
 
 /** A second machine starts from an image of the disk, and is destroyed later. */

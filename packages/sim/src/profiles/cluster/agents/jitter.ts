@@ -13,19 +13,19 @@ export function retransmissionsMs(loss: number, draw: Stream): number {
   return ms;
 }
 
-export function injectJitter(scene: Scene, plan: JitterPlan, boxes: readonly SimHost[]): void {
+export function injectJitter(scene: Scene, plan: JitterPlan, simHosts: readonly SimHost[]): void {
   const { cluster } = scene;
   const [{ world, nodes }, draw] = [cluster, cluster.stream("agents/jitter")];
   const logUniform = ([low, high]: readonly [number, number]): number => low * (high / low) ** draw.next();
   const restsUntil = new Map<SimHost, number>();
-  scene.repeat("stalls", plan.stallsPerS * scene.plan.boxes, () => {
-    const [box, ms] = [draw.pick(boxes.filter(({ retired }) => !retired)), logUniform(plan.stallMs)];
-    if (box.process?.paused !== false || world.now < (restsUntil.get(box) ?? plan.restMs)) return;
-    if (plan.restMs > 0) restsUntil.set(box, world.now + ms + plan.restMs);
+  scene.repeat("stalls", plan.stallsPerS * scene.plan.simHosts, () => {
+    const [simHost, ms] = [draw.pick(simHosts.filter(({ retired }) => !retired)), logUniform(plan.stallMs)];
+    if (simHost.process?.paused !== false || world.now < (restsUntil.get(simHost) ?? plan.restMs)) return;
+    if (plan.restMs > 0) restsUntil.set(simHost, world.now + ms + plan.restMs);
     scene.count("stalls");
-    box.tell(`stalls for ${ms.toFixed(0)} ms`);
-    if (draw.chance(0.5)) scene.beforeEnd(ms, box.hang());
-    else box.cutUntil.in = box.cutUntil.out = Math.max(box.cutUntil.in, world.now + ms);
+    simHost.tell(`stalls for ${ms.toFixed(0)} ms`);
+    if (draw.chance(0.5)) scene.beforeEnd(ms, simHost.hang());
+    else simHost.cutUntil.in = simHost.cutUntil.out = Math.max(simHost.cutUntil.in, world.now + ms);
   });
   scene.repeat("member stalls", plan.memberStallsPerS * nodes.length, () => {
     const [node, ms] = [draw.pick(nodes), logUniform(plan.memberStallMs)];

@@ -17,24 +17,24 @@ export class Operator {
   readonly #addHost: (name: string, secret: string) => SimHost;
   readonly #draw: Stream;
 
-  constructor(scene: Scene, boxes: readonly SimHost[], addBox: (name: string, secret: string) => SimHost) {
-    [this.#scene, this.#hosts, this.#addHost] = [scene, boxes, addBox];
+  constructor(scene: Scene, simHosts: readonly SimHost[], addHost: (name: string, secret: string) => SimHost) {
+    [this.#scene, this.#hosts, this.#addHost] = [scene, simHosts, addHost];
     this.#draw = scene.cluster.stream("agents/operator");
   }
 
   start(): void {
     const scene = this.#scene;
-    const { boxes, removalsPerS } = scene.plan;
-    const names = Array.from({ length: boxes }, (_, i) => `a${i + 2}`);
+    const { simHosts, removalsPerS } = scene.plan;
+    const names = Array.from({ length: simHosts }, (_, i) => `a${i + 2}`);
     this.#invite(["a1"], 1);
     // One host too many: they race for the last use.
     this.#invite(names, names.length - 1);
     for (const { name } of scene.cluster.nodes.slice(0, scene.plan.onMembers ?? 0)) this.#invite([name], 1);
     const hasJobs = scene.cluster.plan.workloads === undefined;
-    scene.repeat("placing", hasJobs ? 0.4 : 0, () => this.#place(`plain${this.#draw.below(boxes)}`, this.#draw.chance(0.1)));
+    scene.repeat("placing", hasJobs ? 0.4 : 0, () => this.#place(`plain${this.#draw.below(simHosts)}`, this.#draw.chance(0.1)));
     scene.repeat("moving", hasJobs ? 1 : 0, () => this.#moveSingletons());
     scene.repeat("draining", scene.plan.drainsPerS, () => this.#drain());
-    scene.repeat("removing", removalsPerS * boxes, () => this.#remove());
+    scene.repeat("removing", removalsPerS * simHosts, () => this.#remove());
     scene.repeat("progress", 0.5, () => this.#draw.pick(this.#hosts).jobs.advance());
   }
 
@@ -44,7 +44,7 @@ export class Operator {
     const invited = names.map((name) => this.#addHost(name, secret));
     const member = this.#scene.cluster.nodes.find(({ name }) => name === names[0]);
     insist(this.#scene.cluster, CreateAgentToken.of(tokenIdOf(hash), { hash, uses, ...(member && { name: member.name }) }), () =>
-      invited.forEach((box) => box.start()),
+      invited.forEach((simHost) => simHost.start()),
     );
   }
 

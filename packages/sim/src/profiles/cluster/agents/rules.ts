@@ -12,7 +12,7 @@ import { ExpectedViews, formatView } from "./views.ts";
 
 /** `order` numbers the receipts as they were really sent. `index` is that of the view which the receipt reports on. */
 interface SentReceipt {
-  readonly box: SimHost;
+  readonly simHost: SimHost;
   readonly order: number;
   readonly index: number;
 }
@@ -39,52 +39,53 @@ export class AgentRules {
   /** Where each singleton ran last. */
   readonly #ranOn = new Map<string, SimHost>();
 
-  constructor(scene: Scene, boxes: readonly SimHost[]) {
-    [this.#scene, this.#hosts] = [scene, boxes];
+  constructor(scene: Scene, simHosts: readonly SimHost[]) {
+    [this.#scene, this.#hosts] = [scene, simHosts];
   }
 
   committed(events: readonly DomainEvent[], index: number): void {
     if (events.some(({ type }) => !leavesViewsAlone.test(type))) this.views.scan(this.#scene.rows, index);
     for (const event of events) if (/^(Agent|Job)/.test(event.type) && !isInstalled(event.id)) this.#event(event, index);
-    for (const box of this.#hosts) if (events.some(({ id }) => id === box.name)) this.checkWork(box);
+    for (const simHost of this.#hosts) if (events.some(({ id }) => id === simHost.name)) this.checkWork(simHost);
   }
 
-  sendsReceipts(box: SimHost, stamp: Stamp): void {
-    this.#sent.set(keyOf(stamp), { box, order: this.#scene.count("sent.receipts"), index: stamp.epoch.index });
+  sendsReceipts(simHost: SimHost, stamp: Stamp): void {
+    this.#sent.set(keyOf(stamp), { simHost, order: this.#scene.count("sent.receipts"), index: stamp.epoch.index });
   }
 
-  checkOrders(box: SimHost, { view }: Orders): void {
-    const [{ index }, before] = [view.epoch, this.#actedOn.get(box) ?? 0];
-    hold(index >= before, "the epoch acted on never falls", () => `${box.label} acts on ${index} after ${before}`);
-    this.#actedOn.set(box, index);
-    const [actual, expected] = [formatView(view), this.views.at(box.name, index)];
+  checkOrders(simHost: SimHost, { view }: Orders): void {
+    const [{ index }, before] = [view.epoch, this.#actedOn.get(simHost) ?? 0];
+    hold(index >= before, "the epoch acted on never falls", () => `${simHost.label} acts on ${index} after ${before}`);
+    this.#actedOn.set(simHost, index);
+    const [actual, expected] = [formatView(view), this.views.at(simHost.name, index)];
     hold(
       actual === expected,
       "a view equals a full scan at its epoch",
-      () => `${box.label} at ${index}: ${actual}, not ${expected}`,
+      () => `${simHost.label} at ${index}: ${actual}, not ${expected}`,
     );
   }
 
   /** Checks what the host runs, and its lease, against the other hosts and its agent's row. */
-  checkWork(box: SimHost): void {
-    const row = this.#scene.rows.get(agents, box.name)?.row;
-    const [{ running }, { mayRunSingletons }] = [box.observe(), box.jobs];
-    const others = this.#hosts.filter((other) => other !== box);
+  checkWork(simHost: SimHost): void {
+    const row = this.#scene.rows.get(agents, simHost.name)?.row;
+    const [{ running }, { mayRunSingletons }] = [simHost.observe(), simHost.jobs];
+    const others = this.#hosts.filter((other) => other !== simHost);
     for (const thing of running.filter(isSingleton)) {
       const second = others.find(({ jobs }) => jobs.running.includes(thing));
-      hold(second === undefined, "no singleton runs twice", () => `${thing} on ${box.label} and ${second?.label}`);
-      if ((this.#ranOn.get(thing) ?? box) !== box) this.#scene.count("movedSingletons");
-      this.#ranOn.set(thing, box);
+      hold(second === undefined, "no singleton runs twice", () => `${thing} on ${simHost.label} and ${second?.label}`);
+      if ((this.#ranOn.get(thing) ?? simHost) !== simHost) this.#scene.count("movedSingletons");
+      this.#ranOn.set(thing, simHost);
     }
     if (mayRunSingletons) {
-      const lease = (): string => `the lease of ${box.label} ends in ${Math.round(box.jobs.leaseUntil - box.now())} ms`;
+      const lease = (): string =>
+        `the lease of ${simHost.label} ends in ${Math.round(simHost.jobs.leaseUntil - simHost.now())} ms`;
       hold(row?.contact !== "lost", "a lost agent has no lease", lease);
-      const second = others.find(({ name, jobs }) => name === box.name && jobs.mayRunSingletons);
-      hold(second === undefined, "a name has one lease", () => `${box.label} and ${second?.label}`);
+      const second = others.find(({ name, jobs }) => name === simHost.name && jobs.mayRunSingletons);
+      hold(second === undefined, "a name has one lease", () => `${simHost.label} and ${second?.label}`);
     }
     // The receipt of one copy of a disk says nothing of the other.
-    if (row?.duty === "decommissioned" && row.key === box.key && !others.some(({ key }) => key === box.key))
-      hold(running.length === 0, "a drained agent carries nothing", () => `${box.label} runs ${running.join()}`);
+    if (row?.duty === "decommissioned" && row.key === simHost.key && !others.some(({ key }) => key === simHost.key))
+      hold(running.length === 0, "a drained agent carries nothing", () => `${simHost.label} runs ${running.join()}`);
   }
 
   #event(event: DomainEvent, index: number): void {
@@ -98,7 +99,7 @@ export class AgentRules {
     else if (type === "AgentRevoked" || type === "AgentLeft") this.outSince.set(key, this.outSince.get(key) ?? index);
     else if (type === "AgentSuspected" || type === "AgentLost")
       hold(
-        !this.#hosts.some((box) => box.spared && box.key === key),
+        !this.#hosts.some((simHost) => simHost.spared && simHost.key === key),
         "without faults nobody is suspected",
         () => `${type} ${id}`,
       );
@@ -118,7 +119,8 @@ export class AgentRules {
     const [sent, before] = [this.#sent.get(keyOf(stamp)), this.#recorded.get(id)];
     const why = (): string => `${id} takes ${JSON.stringify(stamp)}`;
     hold(sent !== undefined, "a recorded receipt was sent", why);
-    const isNewer = before === undefined || (before.box === sent.box ? sent.order > before.order : sent.index >= before.index);
+    const isNewer =
+      before === undefined || (before.simHost === sent.simHost ? sent.order > before.order : sent.index >= before.index);
     hold(isNewer, "a row never goes back to an older receipt", why);
     this.#recorded.set(id, sent);
   }

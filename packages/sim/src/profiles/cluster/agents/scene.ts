@@ -21,7 +21,7 @@ export class Scene {
   }
 
   /** The agent rows of simulated hosts ("boxes"). The agents of installed bare machines are left out: they have their own rules. */
-  get boxRows() {
+  get agentRows() {
     return [...this.rows.all(agents)].filter(({ id }) => !isInstalled(id));
   }
 

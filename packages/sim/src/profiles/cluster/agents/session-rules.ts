@@ -15,8 +15,8 @@ export class SessionRules {
   #askedAt = 0;
   #viewed: number | null = null;
 
-  constructor(scene: Scene, rules: AgentRules, box: SimHost) {
-    [this.#scene, this.#rules, this.#simHost] = [scene, rules, box];
+  constructor(scene: Scene, rules: AgentRules, simHost: SimHost) {
+    [this.#scene, this.#rules, this.#simHost] = [scene, rules, simHost];
   }
 
   agentSends(frame: AgentFrame): void {

@@ -1,4 +1,4 @@
-/** A simulated host (a "box") with a disk, a clock and jobs. While it is up, a process on it runs the product's agent. */
+/** A simulated host with a disk, a clock and jobs. While it is up, a process on it runs the product's agent. */
 import { agentAddressOf, agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { Agent } from "@aether/node/internal/agent/agent";
@@ -22,11 +22,11 @@ export type HostWork = Required<Pick<AgentPorts, "work" | "topics">> & Pick<Agen
 
 export interface HostPorts {
   /** In runs with workloads. The jobs then only keep track of the lease. */
-  readonly workOf: ((box: SimHost, host: WorkHost) => HostWork) | undefined;
-  readonly dial: (box: SimHost, address: string, certificate: string | null, events: DialEvents) => Link;
+  readonly workOf: ((simHost: SimHost, host: WorkHost) => HostWork) | undefined;
+  readonly dial: (simHost: SimHost, address: string, certificate: string | null, events: DialEvents) => Link;
   /** `onOrders` is called before the host's jobs get the orders, and `onObeyed` after. */
-  readonly onOrders: (box: SimHost, orders: Orders) => void;
-  readonly onObeyed: (box: SimHost) => void;
+  readonly onOrders: (simHost: SimHost, orders: Orders) => void;
+  readonly onObeyed: (simHost: SimHost) => void;
 }
 
 /** What its operating system does to the agent. */

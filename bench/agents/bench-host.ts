@@ -12,7 +12,7 @@ import { sample } from "./sample.ts";
 /** Without it a box runs nothing and answers no question. */
 export type Equipment = Partial<Pick<AgentPorts, "work" | "topics">>;
 
-export class Box {
+export class BenchHost {
   readonly name: string;
   /** Why each of its connections ended. */
   readonly faults: string[] = [];
