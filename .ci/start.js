@@ -30,7 +30,7 @@ What to try next:
   aether agent token create                       let another host join
   aether node top                                 load, memory and disks
   aether node drain n2 && aether node shutdown n2
-  aether audit verify                             verify the log's audit chain
+  aether cluster audit verify                     verify the log's audit chain
   aether cluster destroy                          stop the cluster and remove its data
 `);
 console.log("The dashboard is here. The link works once, for 10 minutes; `aether dashboard` makes a new one.\n");

@@ -12,9 +12,9 @@ const names = (some: readonly { readonly path: readonly string[] }[]) => some.ma
 const isPlural = (word = ""): boolean => /(?<!s|u|^chassi|^tl)s$/.test(word);
 
 describe("the grammar", () => {
-  it("has at most 46 words at the top, each under one heading", () => {
+  it("has at most 45 words at the top, each under one heading", () => {
     const top = nextWords([], commands, groups);
-    expect(top.length).toBeLessThanOrEqual(46);
+    expect(top.length).toBeLessThanOrEqual(45);
     expect(
       listHeadings(commands, groups)
         .flatMap(([, words]) => words)
@@ -52,7 +52,7 @@ describe("the grammar", () => {
       listedFlags(command).flatMap(({ name }) => (others.test(name) ? [`${command.path.join(" ")} --${name}`] : [])),
     );
     // With --config, the argument is something else. `events` has --limit too, which counts from the other end.
-    expect(found.toSorted()).toEqual(["cluster destroy --config", "events --last", "host command --config"]);
+    expect(found.toSorted()).toEqual(["cluster destroy --config", "cluster host command --config", "events --last"]);
   });
 
   it("gives a common flag the same kind everywhere", () => {
@@ -67,8 +67,8 @@ describe("the grammar", () => {
     );
     expect(names(silent).join(", ")).toBe(
       "agent token revoke, alert receiver remove, alert rule remove, alert silence remove, alert threshold remove, artifact remove, " +
-        "chassis remove, chassis vlan remove, dashboard session revoke, image token revoke, operator revoke, otlp remove, " +
-        "secret remove, secret store remove, service feed remove, setting remove",
+        "cluster otlp remove, dashboard session revoke, image token revoke, machine chassis remove, machine chassis vlan remove, " +
+        "operator revoke, secret remove, secret store remove, service feed remove, setting remove",
     );
   });
 });
@@ -96,6 +96,8 @@ describe("an old spelling", () => {
     ["alerts", "alert"],
     ["tls", "ingress tls"],
     ["deploy rollback", "app cancel"],
+    ["history", "cluster history"],
+    ["chassis vlan", "machine chassis vlan"],
   ])("has help that names the new one: %s", async (old, now) => {
     const [first, , ...rest] = (await aether(`${old} --help`)).split("\n");
     expect(first).toContain(`aether ${old} is now: aether ${now}.`);

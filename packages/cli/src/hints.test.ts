@@ -33,7 +33,7 @@ const texts: readonly Text[] = files.flatMap((file) => {
 });
 
 /** From the word after `aether` to a mark, a remark or the end. The colon of cp's WORKLOAD:PATH is no mark. */
-const mention = /(`?)\baether (?=[a-z])((?:(?! {2}| #| …)[^;,:()|·\n`&>]|(?<=aether cp \S+):)+)/g;
+const mention = /(`?)\baether (?=[a-z])((?:(?! {2}| #| …)[^;,:()|·\n`&>]|(?<=aether workload cp \S+):)+)/g;
 /** What follows where aether itself is spoken of. */
 const aboutAether = new Set(["command", "checkpoint", "runs", "that", "works"]);
 
@@ -46,7 +46,7 @@ const wordsOf = (line: string): readonly string[] =>
 
 /** The most words at the beginning that name a command. */
 const commandPath = (words: readonly string[]): readonly string[] =>
-  [3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, commands) !== undefined) ?? [];
+  [4, 3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, commands) !== undefined) ?? [];
 
 /** Null where it can be typed as it stands, or up to where the sentence around it goes on: "aether cluster start brings it back". */
 function faultOf(words: readonly string[]): string | null {
@@ -69,7 +69,8 @@ function parseFault(words: readonly string[]): string | null {
 
 /** The first old spelling of a command or flag in a line; null when it has none. */
 function findOldSpelling(words: readonly string[]): string | null {
-  const typed = [3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, [...groups, ...commands])) ?? [];
+  const typed =
+    [4, 3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, [...groups, ...commands])) ?? [];
   const command = findSpelled(typed, commands);
   // `aether fence` may name today's group; with an argument it is the old command.
   const isGroup =

@@ -6,8 +6,8 @@ export const fencing: Domain = {
   heading: "Fencing",
   groups: [
     { path: ["fence"], summary: "Prove that a dead node's work has ended" },
-    { path: ["chassis"], summary: "Blade enclosures: power and VLANs by slot" },
-    { path: ["chassis", "vlan"], summary: "The VLANs that slots carry" },
+    { path: ["machine", "chassis"], summary: "Blade enclosures: power and VLANs by slot" },
+    { path: ["machine", "chassis", "vlan"], summary: "The VLANs that slots carry" },
   ],
   commands: [...fenceCommands, ...chassisCommands],
 };

@@ -9,7 +9,7 @@ export const monitoring: Domain = {
     ...alertGroups,
     { path: ["dashboard"], summary: "See the fleet in a browser" },
     { path: ["dashboard", "session"], summary: "Browsers that are signed in, and unused links" },
-    { path: ["otlp"], summary: "Send metrics to an OpenTelemetry collector" },
+    { path: ["cluster", "otlp"], summary: "Send metrics to an OpenTelemetry collector" },
   ],
   commands: [...dashboardCommands, ...alertCommands, ...otlpCommands],
   completion: { kinds: ["alert", "alert-rule", "receiver"], load: () => import("./completion.ts") },

@@ -79,7 +79,7 @@ async function examine(instances: HostInstances, host: Host, listens: boolean): 
   const withoutLogin = (check: PreflightCheck): Examined => ({ host, checks: [check], canDial: false, listener: null });
   if (host.login === null)
     return withoutLogin(
-      warned("login", "none, so nothing is checked", `aether host command ${host.name} prints what to run there`),
+      warned("login", "none, so nothing is checked", `aether cluster host command ${host.name} prints what to run there`),
     );
   const facts = await gatherFacts(logins, host).catch(asAnswer);
   if (facts instanceof CloudFailure) return withoutLogin(refused("login", facts.message, remedies[facts.error.code ?? ""] ?? ""));

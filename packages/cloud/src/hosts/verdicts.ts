@@ -95,7 +95,7 @@ function leftovers({ leftovers: paths, claim, hasBundle }: HostFacts, { installa
   const own = installations.find(({ id }) => id === claim?.id);
   if (own !== undefined && otherHosts.includes(own.host))
     return refused(check, `the same machine as ${own.host}, which has ${nodeOf(own)}`, "a machine has one entry and one node");
-  if (own?.abandoned === true) return warned(check, `the former ${nodeOf(own)}`, `aether host clean ${own.host}`);
+  if (own?.abandoned === true) return warned(check, `the former ${nodeOf(own)}`, `aether cluster host clean ${own.host}`);
   if (own !== undefined) return passed(check, `none; it has ${nodeOf(own)} of this cluster`);
   if (claim !== null) {
     const found = plainLines(`${nodeOf(claim)} of a cluster ${claim.labels[labelKeys.cluster]} is installed`).join(" ");

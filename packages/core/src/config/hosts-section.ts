@@ -43,7 +43,7 @@ export const hosts = struct({
     '"admin@192.0.2.11"',
     "the address, without its port",
     "What you type after `ssh` to log in as root or as a user with sudo. Keys and jump hosts come from your ssh configuration. With `none` " +
-      "someone runs the line of `aether host command` on the machine.",
+      "someone runs the line of `aether cluster host command` on the machine.",
   ),
   name: key(name, '"alpha"', "the address", "What commands call the machine. Its node has a name of its own: n1, n2 and so on."),
   zone: key(

@@ -1,4 +1,4 @@
-/** Reads every member's whole log after the faults, and proves it as `aether audit verify` does. */
+/** Reads every member's whole log after the faults, and proves it as `aether cluster audit verify` does. */
 import type { AuditAnswer } from "@aether/cli/internal/base/context/api";
 import { ChainProof } from "@aether/cli/internal/cluster/log/chain-proof";
 import { registry } from "@aether/core/internal/registry";

@@ -52,6 +52,14 @@ const commandRenames: readonly Rename[] = [
   ["backup trigger", "backup create"],
   ["artifact delete", "artifact remove"],
   ...below("oidc", "operator oidc", "set show check remove"),
+  ["logout", "operator logout"],
+  ["history", "cluster history"],
+  ["audit verify", "cluster audit verify"],
+  ...below("host", "cluster host", "list command clean"),
+  ...below("otlp", "cluster otlp", "set show check remove"),
+  ["cp", "workload cp"],
+  ...below("chassis", "machine chassis", "set list show remove"),
+  ...below("chassis vlan", "machine chassis vlan", "add remove"),
 ];
 
 const groupRenames: readonly Rename[] = [
@@ -67,6 +75,8 @@ const groupRenames: readonly Rename[] = [
   ["auction", "workload auction"],
   ["reboot", "operation"],
   ["oidc", "operator oidc"],
+  ...["audit", "host", "otlp"].map((group): Rename => [group, `cluster ${group}`]),
+  ...["chassis", "chassis vlan"].map((group): Rename => [group, `machine ${group}`]),
 ];
 
 const withAliases =

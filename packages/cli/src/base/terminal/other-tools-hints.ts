@@ -59,7 +59,7 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
     "that is a key of the workload file; for an example, see: aether run --help",
   ],
   ["app deploy, app create", meant("aether deploy FILE")],
-  ["cp -r", "folders are copied without it"],
+  ["workload cp -r", "folders are copied without it"],
 ];
 const habits = new Map(hints.flatMap(([typed, hint]) => typed.split(", ").map((line) => [line, hint] as const)));
 

@@ -115,7 +115,7 @@ describe("help", () => {
 
   it("lists every command and hides those for scripts", () => {
     const text = renderHelp([], commands, groups);
-    for (const word of ["cluster", "node", "setting", "events", "audit", "version"]) expect(text).toContain(`\n  ${word} `);
+    for (const word of ["cluster", "node", "setting", "events", "backup", "version"]) expect(text).toContain(`\n  ${word} `);
     expect(text).not.toContain("__complete");
   });
 });

@@ -63,7 +63,7 @@ const descriptions: Readonly<Record<string, Describe>> = {
     what: `chassis ${id}; its settings are in chassis/ of the backup`,
     command: `${commandLine("chassis set", id)} --help`,
   }),
-  "metrics-export": () => ({ what: "the export of metrics", command: "aether otlp set URL" }),
+  "metrics-export": () => ({ what: "the export of metrics", command: "aether cluster otlp set URL" }),
 };
 
 /** No backup holds these, so it cannot say whether there were any. */

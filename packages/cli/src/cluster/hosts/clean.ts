@@ -1,4 +1,4 @@
-/** `aether host clean HOST`: removes an abandoned installation, so that the host is free again. */
+/** `aether cluster host clean HOST`: removes an abandoned installation, so that the host is free again. */
 import { isAgentInstallation, nodeOf } from "@aether/cloud/internal/hosts/installations";
 import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";

@@ -1,4 +1,4 @@
-/** `aether host command HOST`: the installation as one line, for a host that nobody may log in to. */
+/** `aether cluster host command HOST`: the installation as one line, for a host that nobody may log in to. */
 import { existsSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { value as reveal } from "effect/Redacted";

@@ -27,24 +27,24 @@ export const hostCommands: readonly CommandSpec[] = [
     load: () => import("./replace.ts"),
   },
   {
-    path: ["host", "list"],
+    path: ["cluster", "host", "list"],
     summary: "Show your machines, their nodes and what is installed",
-    examples: [{ line: "aether host list -o wide", about: "with the files and the user on each" }],
+    examples: [{ line: "aether cluster host list -o wide", about: "with the files and the user on each" }],
     args: [],
     flags: [],
     outputs: allOutputs,
     load: () => import("./list.ts"),
   },
   {
-    path: ["host", "command"],
+    path: ["cluster", "host", "command"],
     summary: "Print one line that installs a node without a login",
     about:
       "Paste the line on the machine, or put it into cloud-init's runcmd or onto a USB\n" +
       "stick. The machine then waits an hour for bootstrap, scale or replace to enroll\n" +
       "it. Keep the line secret: it holds a join token.",
     examples: [
-      { line: "aether host command gamma", about: "" },
-      { line: "aether host command gamma --bundle /mnt/aether.tar.gz", about: "from a stick" },
+      { line: "aether cluster host command gamma", about: "" },
+      { line: "aether cluster host command gamma --bundle /mnt/aether.tar.gz", about: "from a stick" },
     ],
     args: [hostArgument],
     flags: [
@@ -55,9 +55,9 @@ export const hostCommands: readonly CommandSpec[] = [
     load: () => import("./command.ts"),
   },
   {
-    path: ["host", "clean"],
+    path: ["cluster", "host", "clean"],
     summary: "Remove a former node from a machine that is back",
-    examples: [{ line: "aether host clean beta", about: "after its node was replaced while it was down" }],
+    examples: [{ line: "aether cluster host clean beta", about: "after its node was replaced while it was down" }],
     args: [hostArgument],
     flags: [],
     outputs: tableAndJson,

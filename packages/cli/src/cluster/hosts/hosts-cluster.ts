@@ -100,11 +100,15 @@ export class HostsCluster {
       if (repeatedKey(host, named.slice(0, at)) !== null)
         throw new Failure(exit.usage, `${host.name} is named twice`, "a host has one node");
       if (nodeOn(host) !== undefined)
-        throw new Failure(exit.rejected, `${host.name} has ${nodeOn(host)}`, "aether host list shows which hosts are free");
+        throw new Failure(
+          exit.rejected,
+          `${host.name} has ${nodeOn(host)}`,
+          "aether cluster host list shows which hosts are free",
+        );
       if (!suits(host))
         throw new Failure(exit.rejected, `${host.name} has no login`, "join it by hand: aether agent token create");
       if (!isFree(host))
-        throw new Failure(exit.rejected, `${host.name} has the files of a former node`, `aether host clean ${host.name}`);
+        throw new Failure(exit.rejected, `${host.name} has the files of a former node`, `aether cluster host clean ${host.name}`);
     }
     const members = this.nodes.filter(({ name }) => name !== leaving).map((node) => this.hostOf(node));
     // New nodes are spread over the zones, counting only nodes of their own role.
@@ -113,7 +117,7 @@ export class HostsCluster {
     const chosen = [...named, ...chooseHosts(free, [...used, ...named], count - named.length)];
     if (chosen.length >= count) return chosen.slice(0, count);
     const former = records.find((record) => !isInUse(record));
-    const clean = former === undefined ? "" : `\n      or erase a former node: aether host clean ${former.host}`;
+    const clean = former === undefined ? "" : `\n      or erase a former node: aether cluster host clean ${former.host}`;
     const hint = "name another machine with --host USER@ADDRESS, or add [[hosts]] to the cluster file: aether cluster apply FILE";
     throw new Failure(
       exit.rejected,
@@ -189,7 +193,7 @@ export class HostsCluster {
     }
   }
 
-  /** Marks installations as abandoned: their files stay on the hosts, which cannot be reused before `aether host clean`. */
+  /** Marks installations as abandoned: their files stay on the hosts, which cannot be reused before `aether cluster host clean`. */
   async abandon(node: string, which: Selection): Promise<void> {
     for (const record of await this.#recordsOf(node, which)) await this.instances.abandon(record);
   }
@@ -203,7 +207,7 @@ export class HostsCluster {
       if (!(removed instanceof CloudFailure)) continue;
       await instances.abandon(record);
       const kept = isAgentInstallation(record) ? `the files of ${node}` : "its data and the cluster secret";
-      this.#warn(`${record.host} keeps ${kept} (${removed.message}); later: aether host clean ${record.host}`);
+      this.#warn(`${record.host} keeps ${kept} (${removed.message}); later: aether cluster host clean ${record.host}`);
     }
   }
 
@@ -219,7 +223,7 @@ export class HostsCluster {
     await this.service(node, "stop");
     for (const record of await this.#recordsOf(node, isInUse)) {
       await this.instances.abandon(record);
-      this.#warn(`${record.host} keeps its data and the cluster secret; to erase them: aether host clean ${record.host}`);
+      this.#warn(`${record.host} keeps its data and the cluster secret; to erase them: aether cluster host clean ${record.host}`);
     }
     await this.#write(this.nodes.filter(({ name }) => name !== node));
   }

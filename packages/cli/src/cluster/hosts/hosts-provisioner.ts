@@ -69,7 +69,7 @@ async function start(b: Bootstrap, hosts: HostInstances, identity: Identity): Pr
   else {
     const installer = await Installer.open(hosts, journal, b.folder, b.secret);
     const byHand = nodes.map((node) => hostOfNode(hosts.options.settings, node)).find(({ login }) => login === null);
-    report(byHand === undefined ? "enrolling" : `see: aether host command ${byHand.name}`);
+    report(byHand === undefined ? "enrolling" : `see: aether cluster host command ${byHand.name}`);
     await sideBySide(nodes, (node) => installer.enrol(node, nodes, b.waitMs));
   }
   await awaitNodes(hosts, identity.context, nodes, b.waitMs, report);

@@ -118,4 +118,4 @@ export const renderScript = ({ write_files: files, runcmd }: CloudConfig): strin
 
 const attemptOf = ({ name, host }: JournalNode) => ({ node: name, attempt: host?.attempt ?? 1 });
 
-export const pasteHint = ({ name }: Host): string => `run on ${name} the line from: aether host command ${name}`;
+export const pasteHint = ({ name }: Host): string => `run on ${name} the line from: aether cluster host command ${name}`;

@@ -1,4 +1,4 @@
-/** `aether host list`: the inventory, and what is installed on each host. */
+/** `aether cluster host list`: the inventory, and what is installed on each host. */
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { resolveContext } from "../../base/context/connection.ts";

@@ -49,7 +49,7 @@ describe.skipIf(obstacle !== null)(
 
     it("the README forms a cluster and moves a node", async () => {
       for (const line of readme.slice(0, -1)) await type(line);
-      expect((await type("aether host list")).join("\n")).toMatch(/beta +- +free.*delta +n2 +active/s);
+      expect((await type("aether cluster host list")).join("\n")).toMatch(/beta +- +free.*delta +n2 +active/s);
       await type("aether setting set motto kept");
     });
 
@@ -78,7 +78,7 @@ describe.skipIf(obstacle !== null)(
 
     it("a node that is shut down keeps its disk", async () => {
       await type("aether node drain n2");
-      expect((await type("aether node shutdown n2 2>&1")).join("\n")).toContain("aether host clean delta");
+      expect((await type("aether node shutdown n2 2>&1")).join("\n")).toContain("aether cluster host clean delta");
       expect(await lab.on("delta", "ls /var/lib/aether/data")).toContain("identity.json");
     });
 

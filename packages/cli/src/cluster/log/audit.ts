@@ -10,7 +10,7 @@ import { ChainProof, type Disproof, type Proof } from "./chain-proof.ts";
 const pageEntries = 1_000;
 const answerMs = 2_000;
 
-/** `aether audit verify`: exit code 0 only when every digest and every signature in the range is right. */
+/** `aether cluster audit verify`: exit code 0 only when every digest and every signature in the range is right. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const member = call.text("member");

@@ -27,11 +27,11 @@ export const logCommands: readonly CommandSpec[] = [
     load: () => import("./events.ts"),
   },
   {
-    path: ["history"],
+    path: ["cluster", "history"],
     summary: "Show all that happened to one thing",
     examples: [
-      { line: "aether history node/n2", about: "its whole life" },
-      { line: "aether history setting/cpu_warning -o json", about: "one entry a line" },
+      { line: "aether cluster history node/n2", about: "its whole life" },
+      { line: "aether cluster history setting/cpu_warning -o json", about: "one entry a line" },
     ],
     args: [{ name: "thing", about: "NOUN/ID: node/n2, setting/cpu_warning, cluster/local", completion: "thing" }],
     flags: [
@@ -43,12 +43,12 @@ export const logCommands: readonly CommandSpec[] = [
     load: () => import("./history.ts"),
   },
   {
-    path: ["audit", "verify"],
+    path: ["cluster", "audit", "verify"],
     summary: "Prove that the log is unbroken and was signed by members",
     about: "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA.",
     examples: [
-      { line: "aether audit verify", about: "everything that is still held" },
-      { line: "aether audit verify --from-index 1 --to-index 500 --member n2", about: "a range, as one member holds it" },
+      { line: "aether cluster audit verify", about: "everything that is still held" },
+      { line: "aether cluster audit verify --from-index 1 --to-index 500 --member n2", about: "a range, as one member holds it" },
     ],
     args: [],
     flags: [

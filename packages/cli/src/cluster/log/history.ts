@@ -8,7 +8,7 @@ import { notHeld, parseThing, storedThing } from "./thing.ts";
 
 const pageEntries = 1_000;
 
-/** `aether history NOUN/ID`. */
+/** `aether cluster history NOUN/ID`. */
 export const run: Run = async (call, shell) => {
   parseThing(call.arg("thing"));
   const connection = await connect(call, shell);

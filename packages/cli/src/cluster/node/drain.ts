@@ -65,7 +65,7 @@ export async function drain(api: Api, name: string, options: DrainOptions): Prom
   if (options.detached) return "draining";
   const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, say: options.say };
   return followNode(wait, async (node) => {
-    if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether history node/${name}`);
+    if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether cluster history node/${name}`);
     if (node.duty === "draining") refuseSilentAgent(node);
     if (node.duty === "decommissioned" || node.duty === "draining") {
       const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : "";
@@ -79,7 +79,7 @@ export async function drain(api: Api, name: string, options: DrainOptions): Prom
     throw new Failure(
       exit.rejected,
       `${name} is ${dutyWord(node.duty)}: someone cancelled the drain`,
-      `aether history node/${name}`,
+      `aether cluster history node/${name}`,
     );
   });
 }

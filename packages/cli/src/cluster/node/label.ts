@@ -31,7 +31,8 @@ export const run: Run = (call, shell) => {
     const name = await nodeNamed(api, call.arg("node"));
     const { index, changed } = await clientOf(api).agents.label(name, once({ body }));
     const { agent } = await readNode(api, name);
-    if (agent === undefined) throw new Failure(exit.notFound, `the agent of ${name} has left`, `aether history agent/${name}`);
+    if (agent === undefined)
+      throw new Failure(exit.notFound, `the agent of ${name} has left`, `aether cluster history agent/${name}`);
     const { pool, labels, limits } = agent;
     const now = `class ${agent.class}; pool ${pool}; labels ${labelsText(labels)}; limits ${limitsText(limits)}`;
     printResult(

@@ -1,5 +1,5 @@
 /**
- * `aether chassis set|remove` and `aether chassis vlan add|remove`. A chassis is an enclosure of servers in slots, whose manager switches
+ * `aether machine chassis set|remove|vlan`. A chassis is an enclosure of servers in slots, whose manager switches
  * their power and VLANs. A change is only an order in the log, which the leader carries out at the manager.
  */
 import { randomUUID } from "node:crypto";
@@ -39,7 +39,7 @@ export const set: Run = (call, shell) =>
     const body = withFlags<Partial<Manager>>(call, before ?? defaults, Manager.fields, managerFlags);
     const missing = (["vendor", "url", "user"] as const).filter((key) => body[key] === undefined);
     if (missing.length > 0)
-      throw usage(`chassis ${name} is new, and needs --${missing.join(", --")}`, "see: aether chassis set --help");
+      throw usage(`chassis ${name} is new, and needs --${missing.join(", --")}`, "see: aether machine chassis set --help");
     if (before !== undefined) refuseMovedCredential(call, "password", before.url, body.url ?? "");
     await clientOf(api).chassis.set(name, { body: body as Manager, idempotencyKey: randomUUID() });
     return report(call, shell, await awaitCheck(api, call, shell));
@@ -83,7 +83,7 @@ function awaitCheck(api: Api, call: Invocation, shell: Shell): Promise<ChassisSh
     what: `chassis ${name} is checked`,
     withinMs: call.duration("timeout") ?? 600_000,
     everyMs: 200,
-    hint: `the order stands; see: aether chassis show ${name}`,
+    hint: `the order stands; see: aether machine chassis show ${name}`,
   };
   return waitFor(waiting, async () => {
     const chassis = await readChassis(api, name);
@@ -98,12 +98,12 @@ function report(call: Invocation, shell: Shell, chassis: ChassisShown): number {
     const pin = /pin (sha256:[0-9a-f]{64})$/.exec(chassis.fault ?? "")?.[1];
     const hint =
       pin === undefined
-        ? `the order stands, and is tried again; to try now: aether chassis set ${name}`
-        : `compare it, then: aether chassis set ${name} --fingerprint ${pin}`;
+        ? `the order stands, and is tried again; to try now: aether machine chassis set ${name}`
+        : `compare it, then: aether machine chassis set ${name} --fingerprint ${pin}`;
     throw new Failure(exit.failed, faults.join("\n"), hint);
   }
   const words = isDetached
-    ? `it is ordered; see: aether chassis show ${name}`
+    ? `it is ordered; see: aether machine chassis show ${name}`
     : slotTable(chassis, shell) || "there is no server";
   printResult(call, shell, chassis, words);
   return exit.done;
@@ -133,7 +133,7 @@ function parseReference(text: string): string {
 function parseUrl(text: string): string {
   const url = URL.parse(text.includes("://") ? text : `https://${text}`);
   if (url?.protocol === "https:" && !text.includes("@")) return url.origin;
-  throw usage("--url takes https://HOST[:PORT], without user or password", "see: aether chassis set --help");
+  throw usage("--url takes https://HOST[:PORT], without user or password", "see: aether machine chassis set --help");
 }
 
 function readAuthority(path: string): string | undefined {

@@ -37,7 +37,7 @@ it("declares a chassis, gives its slots VLANs, and reads a node's power through 
   expect(await aether(`chassis set c1 --ca ${operator.file}`, 2)).toContain("holds no certificate");
   const refused = await aether(`chassis set c1 --vendor hpe --url ${oneView.url} --user aether --ports tenants-1`, 1);
   expect(oneView.calls).toEqual([]);
-  await aether(/aether (chassis set c1 --fingerprint \S+)/.exec(refused)?.[1] ?? refused);
+  await aether(/aether (machine chassis set c1 --fingerprint \S+)/.exec(refused)?.[1] ?? refused);
   expect(await aether("chassis set c1 --url https://127.0.0.1:1", 2)).toContain("would get the --password");
 
   await aether("tenant set shop --vlan 30");

@@ -1,4 +1,4 @@
-/** `aether chassis …`, as data. */
+/** `aether machine chassis …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { allOutputs, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
@@ -12,13 +12,13 @@ const vlan = {
 
 export const chassisCommands: readonly CommandSpec[] = [
   {
-    path: ["chassis", "set"],
+    path: ["machine", "chassis", "set"],
     summary: "Declare or change a chassis, and check it",
     about:
       "What no flag names stays as it is. A new chassis needs --vendor, --url and --user. The drivers are untried on hardware.",
     examples: [
-      { line: "aether chassis set c1 --vendor hpe --url https://ov.example --user aether", about: "" },
-      { line: "aether chassis set c1", about: "check it now" },
+      { line: "aether machine chassis set c1 --vendor hpe --url https://ov.example --user aether", about: "" },
+      { line: "aether machine chassis set c1", about: "check it now" },
     ],
     args: [name],
     flags: [
@@ -39,27 +39,27 @@ export const chassisCommands: readonly CommandSpec[] = [
     load: async () => ({ run: (await import("./change.ts")).set }),
   },
   {
-    path: ["chassis", "list"],
+    path: ["machine", "chassis", "list"],
     summary: "Show all chassis",
-    examples: [{ line: "aether chassis list", about: "" }],
+    examples: [{ line: "aether machine chassis list", about: "" }],
     args: [],
     flags: [],
     outputs: allOutputs,
     load: async () => ({ run: (await import("./show.ts")).list }),
   },
   {
-    path: ["chassis", "show"],
+    path: ["machine", "chassis", "show"],
     summary: "Show the slots as the last check found them",
-    examples: [{ line: "aether chassis show c1", about: "" }],
+    examples: [{ line: "aether machine chassis show c1", about: "" }],
     args: [name],
     flags: [],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./show.ts")).show }),
   },
   {
-    path: ["chassis", "remove"],
+    path: ["machine", "chassis", "remove"],
     summary: "Forget a chassis; the hardware stays as it is",
-    examples: [{ line: "aether chassis remove c1", about: "" }],
+    examples: [{ line: "aether machine chassis remove c1", about: "" }],
     args: [name],
     flags: [{ name: "force", kind: "switch", about: "although it has Aether's VLANs, or fences a node" }],
     outputs: tableAndJson,
@@ -67,16 +67,16 @@ export const chassisCommands: readonly CommandSpec[] = [
   },
   {
     ...vlan,
-    path: ["chassis", "vlan", "add"],
+    path: ["machine", "chassis", "vlan", "add"],
     summary: "Let slots carry VLANs, beside those that they have",
-    examples: [{ line: "aether chassis vlan add c1 20 shop --slots 1-4", about: "VLAN 20 and that of a tenant" }],
+    examples: [{ line: "aether machine chassis vlan add c1 20 shop --slots 1-4", about: "VLAN 20 and that of a tenant" }],
     load: async () => ({ run: (await import("./change.ts")).changeVlans("add") }),
   },
   {
     ...vlan,
-    path: ["chassis", "vlan", "remove"],
+    path: ["machine", "chassis", "vlan", "remove"],
     summary: "Remove VLANs that Aether has added to slots",
-    examples: [{ line: "aether chassis vlan remove c1 20 --slots 3", about: "" }],
+    examples: [{ line: "aether machine chassis vlan remove c1 20 --slots 3", about: "" }],
     load: async () => ({ run: (await import("./change.ts")).changeVlans("remove") }),
   },
 ];

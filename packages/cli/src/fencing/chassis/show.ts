@@ -1,4 +1,4 @@
-/** `aether chassis list|show`. */
+/** `aether machine chassis list|show`. */
 import { GroupName } from "@aether/core/internal/kernel/labels";
 import { rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
@@ -36,7 +36,12 @@ export const list: Run = (call, shell) =>
   withFeature("chassis", call, shell, async ({ api }) => {
     const answer = await clientOf(api).chassis.list();
     const table = renderTable(columns, answer.chassis, call.output === "wide", shell.columns).trimEnd();
-    printResult(call, shell, answer, answer.chassis.length === 0 ? "there is no chassis; see: aether chassis set --help" : table);
+    printResult(
+      call,
+      shell,
+      answer,
+      answer.chassis.length === 0 ? "there is no chassis; see: aether machine chassis set --help" : table,
+    );
     return exit.done;
   });
 

@@ -32,9 +32,9 @@ export const loginCommands: readonly CommandSpec[] = [
     load: () => import("./login.ts"),
   },
   {
-    path: ["logout"],
+    path: ["operator", "logout"],
     summary: "End this computer's login, and delete its key",
-    examples: [{ line: "aether logout", about: "your other computers stay logged in" }],
+    examples: [{ line: "aether operator logout", about: "your other computers stay logged in" }],
     args: [],
     flags: [],
     outputs: tableAndJson,

@@ -1,4 +1,4 @@
-/** `aether logout`. The context stays, so that `aether login` needs no arguments. */
+/** `aether operator logout`. The context stays, so that `aether login` needs no arguments. */
 import { rm } from "node:fs/promises";
 import { clientOf } from "../../base/context/api.ts";
 import { connectContext, givenEndpoint } from "../../base/context/connection.ts";

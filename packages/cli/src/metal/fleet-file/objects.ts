@@ -83,7 +83,7 @@ export const show =
       version: String(object.version),
       "used by": usersText(object.usedBy),
       machines: String(object.machines),
-      history: `aether history ${noun}/${name}`,
+      history: `aether cluster history ${noun}/${name}`,
     });
     const keys = Array.from(flattenSpec(kind, object.spec, true), ([key, value]) => printable(`${key} = ${value}`));
     printResult(call, shell, object, `${facts}\n${keys.join("\n")}`);

@@ -2,7 +2,7 @@ import type { CommandSpec } from "../../base/terminal/command.ts";
 import { file, tableAndJson } from "../../base/terminal/flags.ts";
 
 const plain = (verb: "show" | "check" | "remove", summary: string, line: string): CommandSpec => ({
-  path: ["otlp", verb],
+  path: ["cluster", "otlp", verb],
   summary,
   examples: [{ line, about: "" }],
   args: [],
@@ -13,13 +13,13 @@ const plain = (verb: "show" | "check" | "remove", summary: string, line: string)
 
 export const otlpCommands: readonly CommandSpec[] = [
   {
-    path: ["otlp", "set"],
+    path: ["cluster", "otlp", "set"],
     summary: "Have every member send its metrics to a collector, and check that it takes them",
     about:
       "It replaces the whole setting. The collector must take OTLP over HTTP with JSON. A URL without a path gets /v1/metrics.",
     examples: [
-      { line: "aether otlp set http://10.0.0.9:4318", about: "" },
-      { line: "aether otlp set https://otel.example --header 'authorization=${secrets:alerts/otlp}'", about: "" },
+      { line: "aether cluster otlp set http://10.0.0.9:4318", about: "" },
+      { line: "aether cluster otlp set https://otel.example --header 'authorization=${secrets:alerts/otlp}'", about: "" },
     ],
     args: [{ name: "url", about: "of the collector" }],
     flags: [
@@ -30,7 +30,7 @@ export const otlpCommands: readonly CommandSpec[] = [
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./run.ts")).set }),
   },
-  plain("show", "Show where metrics are sent", "aether otlp show"),
-  plain("check", "Have one member send its metrics now", "aether otlp check"),
-  plain("remove", "Send no more metrics", "aether otlp remove"),
+  plain("show", "Show where metrics are sent", "aether cluster otlp show"),
+  plain("check", "Have one member send its metrics now", "aether cluster otlp check"),
+  plain("remove", "Send no more metrics", "aether cluster otlp remove"),
 ];

@@ -1,4 +1,4 @@
-/** `aether otlp …`. */
+/** `aether cluster otlp …`. */
 import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -9,7 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { checked } from "../../workloads/tenancy/change.ts";
 
-const help = "see: aether otlp set --help";
+const help = "see: aether cluster otlp set --help";
 
 const command =
   (run: (api: Api, call: Invocation) => Promise<readonly [json: object, text: string]>): Run =>
@@ -52,7 +52,11 @@ const describe = ({ url, everyMs }: Collector): string => `members send their me
 async function checkOn(api: Api, lead: string): Promise<string> {
   const { checkedBy, fault } = await clientOf(api).otlp.check({ timeoutMs: 30_000 });
   if (fault === null) return checkedBy;
-  throw new Failure(exit.failed, `${lead}${checkedBy} cannot send to it: ${printable(fault)}`, "to try again: aether otlp check");
+  throw new Failure(
+    exit.failed,
+    `${lead}${checkedBy} cannot send to it: ${printable(fault)}`,
+    "to try again: aether cluster otlp check",
+  );
 }
 
 /** No message repeats the URL or a header: either may hold a password. */

@@ -53,7 +53,7 @@ describe("completion in bash", () => {
   });
 
   it("knows the nouns of the registry", () => {
-    expect(tab("aether history restor")).toEqual(["restoration/", "restoration-part/"]);
+    expect(tab("aether cluster history restor")).toEqual(["restoration/", "restoration-part/"]);
     expect(tab("aether events --for no")).toEqual(["node/", "node-reboot/", "node-pin/", "node-role/", "node-system/"]);
   });
 

@@ -80,16 +80,18 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     );
     expect(ended).toMatchObject({ code: 42, stdout: "web.1\n", stderr: "hidden\n" });
     let history = "";
-    await expect.poll(async () => (history = await sh("aether history access/web -o json")), patiently).toContain('"code":42');
+    await expect
+      .poll(async () => (history = await sh("aether cluster history access/web -o json")), patiently)
+      .toContain('"code":42');
     expect(history).toMatch(/"by":"admin","kind":"exec","target":"sh","node":"n\d","placement":"web\.1\./);
     expect(history).not.toContain("hidden");
   });
 
   it("takes an instance's name for the workload's", async () => {
     expect(await sh("aether exec web.1 -- printenv AETHER_INSTANCE LANG; aether logs web.1")).toBe("web.1\nC.UTF-8\none\n");
-    expect(await sh("aether cp spec.toml web.1:")).toContain("to web.1");
+    expect(await sh("aether workload cp spec.toml web.1:")).toContain("to web.1");
     expect(await operator.run("logs", "web.1", "--instance", "0")).toMatchObject({ code: exit.usage });
-    await expect(sh("aether cp web.1:spec.toml -")).rejects.toThrow("does not use standard");
+    await expect(sh("aether workload cp web.1:spec.toml -")).rejects.toThrow("does not use standard");
   });
 
   it("refuses a placement under the name of another workload", async () => {
@@ -121,8 +123,8 @@ describe("access to workloads", { timeout: 120_000 }, () => {
   });
 
   it("cp copies a folder there and back, and names what is missing", async () => {
-    await sh("mkdir -p 'a b/c'; cp bytes 'a b/c/é'; aether cp 'a b' web:");
-    expect(await sh("aether cp 'web:a b' back; diff -r 'a b' back")).toContain("copied 1 file, 2.9 MiB from web.0");
+    await sh("mkdir -p 'a b/c'; cp bytes 'a b/c/é'; aether workload cp 'a b' web:");
+    expect(await sh("aether workload cp 'web:a b' back; diff -r 'a b' back")).toContain("copied 1 file, 2.9 MiB from web.0");
     expect(await operator.run("cp", "web:none", cwd)).toMatchObject({
       code: exit.notFound,
       stderr: expect.stringContaining("none is no file"),
@@ -166,9 +168,11 @@ describe("access to workloads", { timeout: 120_000 }, () => {
   it("cp reaches the volume of a job that has ended, and nothing beside it", async () => {
     await run("dump", "echo rows > dumps/db.sql", 'type = "job"\nvolumes = [{ name = "dumps", path = "dumps", size = "1MiB" }]');
     expect(
-      await sh("aether cp spec.toml dump:dumps; aether cp dump:dumps . >&2; cmp spec.toml dumps/spec.toml; cat dumps/db.sql"),
+      await sh(
+        "aether workload cp spec.toml dump:dumps; aether workload cp dump:dumps . >&2; cmp spec.toml dumps/spec.toml; cat dumps/db.sql",
+      ),
     ).toMatch(/to dump\.0 on n\d\nrows\n$/);
-    await expect(sh("aether cp dump:dumps/../.. out")).rejects.toThrow("only its volumes can be reached: dumps");
+    await expect(sh("aether workload cp dump:dumps/../.. out")).rejects.toThrow("only its volumes can be reached: dumps");
   });
 
   it("a job that runs into its timeout stops its release, with its last lines", async () => {

@@ -59,15 +59,15 @@ export const accessCommands: readonly CommandSpec[] = [
     load: () => import("./exec.ts"),
   },
   {
-    path: ["cp"],
+    path: ["workload", "cp"],
     summary: "Copy a file or folder to or from a workload",
     about:
       "If TARGET is a folder, the copy goes into it. Nothing is replaced until all has\narrived. The workload needs sh and tar. " +
       "Of an instance that does not run,\ncp reaches the volumes.",
     examples: [
-      { line: "aether cp ./site web:/srv", about: "makes or updates /srv/site" },
-      { line: "aether cp web:report.csv .", about: "from its working folder" },
-      { line: "aether cp nightly:dumps .", about: "the volume of a job that has ended" },
+      { line: "aether workload cp ./site web:/srv", about: "makes or updates /srv/site" },
+      { line: "aether workload cp web:report.csv .", about: "from its working folder" },
+      { line: "aether workload cp nightly:dumps .", about: "the volume of a job that has ended" },
     ],
     args: [
       { name: "source", about: "PATH or WORKLOAD:PATH", completion: "file" },

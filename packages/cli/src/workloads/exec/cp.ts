@@ -1,4 +1,4 @@
-/** `aether cp`: a tar archive through a stream. The receiving side unpacks it beside the target, and renames when all has arrived. */
+/** `aether workload cp`: a tar archive through a stream. The receiving side unpacks it beside the target, and renames when all has arrived. */
 import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";

@@ -82,7 +82,7 @@ export async function findRunningIn(
 
 export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
 
-/** Finds the instance for `aether cp`: one that runs, or else a stopped one whose volumes are accessed on their node (`atRest`). */
+/** Finds the instance for `aether workload cp`: one that runs, or else a stopped one whose volumes are accessed on their node (`atRest`). */
 export async function findCopied(
   call: Invocation,
   shell: Shell,

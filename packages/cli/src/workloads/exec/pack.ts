@@ -1,4 +1,4 @@
-/** For `aether cp`: packs a local file or folder into a tar stream, with the entry "item" as its root and a last entry "complete". */
+/** For `aether workload cp`: packs a local file or folder into a tar stream, with the entry "item" as its root and a last entry "complete". */
 import { createReadStream, lstatSync, readdirSync, readlinkSync, statSync, type Stats } from "node:fs";
 import { byteName, nameBytes, padding, tarEnd, tarHeader, tarTypes, type TarEntry } from "@aether/node/internal/host/tar";
 

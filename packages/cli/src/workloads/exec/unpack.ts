@@ -1,4 +1,4 @@
-/** Unpacks the archive that a workload sent for `aether cp`. It is untrusted: entries must stay below the target, and no link is followed. */
+/** Un the archive that a workload sent for `aether workload cp`. It is untrusted: entries must stay below the target, and no link is followed. */
 import {
   closeSync,
   linkSync,

@@ -17,7 +17,7 @@ import { chassisTable, claimedOn, managedSlots, nodesIn, sorted, wantedIn, witho
 const chassisMax = 200;
 
 export const noSuchChassis = (id: string): Rejection =>
-  reject("not_found", `there is no chassis ${id}`, "see: aether chassis list");
+  reject("not_found", `there is no chassis ${id}`, "see: aether machine chassis list");
 
 const lenovoVlans = reject(
   "conflict",
@@ -36,12 +36,16 @@ export const chassisRules = [
     if (row === undefined) return noSuchChassis(id);
     if (row.manager.vendor === "lenovo") return lenovoVlans;
     if (row.manager.ports.length === 0 && add.length > 0)
-      return reject("conflict", `chassis ${id} has no ports for VLANs`, `name them: aether chassis set ${id} --ports NAME,NAME`);
+      return reject(
+        "conflict",
+        `chassis ${id} has no ports for VLANs`,
+        `name them: aether machine chassis set ${id} --ports NAME,NAME`,
+      );
     const changes = sorted(slots)
       .map((slot) => ({ slot, vlans: sorted([...without(wantedIn(row, slot), remove), ...add]) }))
       .filter(({ slot, vlans }) => !isSameJson(vlans, wantedIn(row, slot)));
     if (changes.some(({ vlans }) => vlans.length > events.vlansMax))
-      return reject("too_large", `a slot has at most ${events.vlansMax} VLANs`, `see: aether chassis show ${id}`);
+      return reject("too_large", `a slot has at most ${events.vlansMax} VLANs`, `see: aether machine chassis show ${id}`);
     if (changes.length === 0) return { events: [events.ChassisCheckRequested.of(id, {})] };
     return { events: changes.map((change) => events.ChassisVlansWanted.of(id, change)) };
   }),
@@ -50,7 +54,7 @@ export const chassisRules = [
     if (row === undefined) return noSuchChassis(id);
     const use = force ? null : (vlansIn(row) ?? fencedBy(world, id));
     if (use !== null)
-      return reject("conflict", `chassis ${id} ${use}`, `change that first, or: aether chassis remove ${id} --force`);
+      return reject("conflict", `chassis ${id} ${use}`, `change that first, or: aether machine chassis remove ${id} --force`);
     return { events: [events.ChassisRemoved.of(id, {})] };
   }),
   OrderChassisChange.decidedBy((world, { id, order, slot, trunk, add, remove }) => {
@@ -75,17 +79,17 @@ function managerFault(world: World, id: string, row: ChassisRow | undefined, man
     row: { manager: theirs },
   } of world.all(chassisTable))
     if (other !== id && theirs.url === url && theirs.enclosure === enclosure)
-      return reject("conflict", `that enclosure is chassis ${other} already`, `see: aether chassis show ${other}`);
+      return reject("conflict", `that enclosure is chassis ${other} already`, `see: aether machine chassis show ${other}`);
   if (row === undefined)
     return world.count(chassisTable) < chassisMax
       ? null
-      : reject("too_large", `a cluster has at most ${chassisMax} chassis`, "remove one first; see: aether chassis list");
+      : reject("too_large", `a cluster has at most ${chassisMax} chassis`, "remove one first; see: aether machine chassis list");
   if (row.claims.length === 0 || (vendor === row.manager.vendor && row.manager.ports.every((port) => ports.includes(port))))
     return null;
   return reject(
     "conflict",
     `chassis ${id} ${vlansIn(row)}, which would stay behind`,
-    `remove them first; see: aether chassis show ${id}`,
+    `remove them first; see: aether machine chassis show ${id}`,
   );
 }
 

@@ -82,7 +82,7 @@ export const powerRoutes = routeGroup("power", "The power switches of nodes.", {
     read: (world, { params: { name } }) => {
       const row = world.get(powers, name)?.row;
       if (row === undefined)
-        return reject("not_found", `nobody has switched node ${name} within a day`, `see: aether history power/${name}`);
+        return reject("not_found", `nobody has switched node ${name} within a day`, `see: aether cluster history power/${name}`);
       const { incarnation: _incarnation, settling: _settling, ...shown } = row;
       return { node: name, ...shown };
     },

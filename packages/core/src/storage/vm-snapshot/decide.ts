@@ -103,7 +103,7 @@ function templateRefusal(name: string, template: Template, disks: readonly strin
   return reject(
     "conflict",
     `the root disk of ${name} is no volume, so it is lost at a stop and has no snapshots`,
-    'add [[volumes]] with path = "/" to its file. That disk begins as the image, so first save what you need with: aether cp',
+    'add [[volumes]] with path = "/" to its file. That disk begins as the image, so first save what you need with: aether workload cp',
   );
 }
 

@@ -16,7 +16,7 @@ export const accessRules = [
       return reject(
         "too_many",
         `${openMax} shells, commands and copies are open in ${id}`,
-        `see whose they are: aether history access/${id}`,
+        `see whose they are: aether cluster history access/${id}`,
       );
     const late = openedAt !== undefined && (theCluster(world)?.row.featureLevel ?? 0) >= lateFeatureLevel ? { openedAt } : {};
     return { events: [AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late })] };

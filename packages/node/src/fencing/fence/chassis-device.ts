@@ -12,7 +12,7 @@ export function findBay(world: World, node: string): { readonly manager: Manager
   if (chassis === undefined || !/^\d+$/.test(slot))
     throw new Error(`the slot of ${node} is not known; say it: aether node label ${node} chassis=NAME slot=N`);
   const manager = world.get(chassisTable, chassis)?.row.manager;
-  if (manager === undefined) throw new Error(`there is no chassis ${chassis}; see: aether chassis list`);
+  if (manager === undefined) throw new Error(`there is no chassis ${chassis}; see: aether machine chassis list`);
   const other = nodesIn(world, chassis, Number(slot)).find((name) => name !== node);
   if (other !== undefined) throw new Error(`the labels of ${other} name slot ${slot} of ${chassis} too; correct them`);
   return { manager, slot: Number(slot) };

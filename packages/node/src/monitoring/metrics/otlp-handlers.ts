@@ -11,7 +11,7 @@ export const otlpHandlers: readonly Handler<OperationDeps & { readonly metrics: 
     const at = await readPoint(d, "linearizable");
     if (typeof at !== "number") return at;
     const collector = collectorOf(d.store.world);
-    if (collector === null) return reject("not_found", "no collector is set", "see: aether otlp set --help");
+    if (collector === null) return reject("not_found", "no collector is set", "see: aether cluster otlp set --help");
     return { checkedBy: d.node, fault: await d.metrics.export(collector) };
   }),
 ];

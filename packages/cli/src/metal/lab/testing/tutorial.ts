@@ -83,7 +83,7 @@ export class Tutorial {
 
   /** A machine's events, the oldest first. `step` is the installer's, else the event's type. */
   async history(machine: string | null): Promise<readonly { readonly step: string; readonly at: number }[]> {
-    const lines = await this.run(`aether history machine/${machine} -o json`);
+    const lines = await this.run(`aether cluster history machine/${machine} -o json`);
     const entries = lines
       .map((line) => JSON.parse(line) as HistoryAnswer["entries"][number])
       .toSorted((a, b) => a.index - b.index);
