@@ -85,7 +85,7 @@ async function beginShutdown(api: Api, name: string, options: ShutdownOptions): 
  * Refuses if the node has the only copy of an artifact. The log does not say who holds an artifact's bytes, so no rule can check this.
  * Earlier releases lack the route, and then nothing is refused.
  */
-async function refuseLastCopies(api: Api, name: string): Promise<void> {
+export async function refuseLastCopies(api: Api, name: string): Promise<void> {
   const last = await clientOf(api)
     .artifacts.onlyOn(name)
     .catch((error: unknown) => {
@@ -93,8 +93,16 @@ async function refuseLastCopies(api: Api, name: string): Promise<void> {
     });
   const [first] = last?.digests.map(shortDigest) ?? [];
   if (first === undefined) return;
-  const hint = `run this again when another member has fetched it; see: aether artifact show ${first}`;
-  throw new Failure(exit.rejected, `only ${name} holds artifact ${first}`, hint);
+  // The depot's blobs are artifacts that `artifact show` does not find.
+  const isBlob = await clientOf(api)
+    .artifacts.get(first)
+    .then(
+      () => false,
+      (error: unknown) => error instanceof Failure && error.code === exit.notFound,
+    );
+  const [what, see] = isBlob ? ["a role bundle's blob", "aether cluster status"] : ["artifact", `aether artifact show ${first}`];
+  const hint = `run this again when another member has fetched it; see: ${see}`;
+  throw new Failure(exit.rejected, `only ${name} holds ${what} ${first}`, hint);
 }
 
 /** Begins the shutdown. If it gets a refusal that --force overrides, a user at a terminal is asked whether to force it, and for a reason. */
