@@ -330,6 +330,7 @@ export const clientRoutes = {
   },
   nodeRoles: {
     list: "GET /v1/node-roles",
+    plan: "POST /v1/node-roles/plan",
     get: "GET /v1/node-roles/{node}",
   },
   operations: {

@@ -1,6 +1,9 @@
 import type { Domain } from "../kernel/domain.ts";
 import { roleBundle } from "./catalogue/catalogue.ts";
-import { nodeRole } from "./node-role/node-role.ts";
+import { nodeRole, passwordGrant } from "./node-role/node-role.ts";
 import { rke2Cluster, rke2Grant, rke2Node } from "./rke2/rke2.ts";
 
-export const bundlesDomain: Domain = { nouns: [roleBundle, nodeRole, rke2Cluster, rke2Node], secretGrants: [rke2Grant] };
+export const bundlesDomain: Domain = {
+  nouns: [roleBundle, nodeRole, rke2Cluster, rke2Node],
+  secretGrants: [passwordGrant, rke2Grant],
+};

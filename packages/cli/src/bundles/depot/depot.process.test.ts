@@ -120,6 +120,8 @@ describe("the depot", { timeout: 300_000 }, () => {
     expect((await read(boxes["a"]!)).equals(first.indexBytes)).toBe(true);
     await awaitState("shared", "failed");
     expect([(await roleOf("shared"))?.why, readdirSync(shared.root)]).toEqual(["its agent has AETHER_REBOOT=off", ["etc"]]);
+    await says("node label shared role-bundle=");
+    await expect.poll(() => roleOf("shared"), patiently).toBeUndefined();
   });
 
   it("rolls out a new version with only its new blobs, while a new host takes the one that is proven", async () => {
@@ -161,6 +163,8 @@ describe("the depot", { timeout: 300_000 }, () => {
     fresh.boot();
     await awaitState("fresh", "failed");
     expect(await says("bundle status fresh")).toContain("build it for the host's release");
+    expect(await says("node show fresh")).toMatch(/^bundle +gnb: failed, so it gets no new work/m);
+    expect(await says("bundle status fresh")).toContain("aether node label fresh role-bundle=");
     const gate = join(operator.folder, "gate");
     await deploy(`probes = [{ command = ["test", "-e", "${gate}"] }]`);
     await expect.poll(() => versions("a", "b", "late"), patiently).toContain("3");

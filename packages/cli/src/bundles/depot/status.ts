@@ -11,6 +11,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
+import { blockedText } from "./role-text.ts";
 import { withDepot } from "./with-depot.ts";
 
 const route = listRoute("nodeRoles", "list", "nodes", ({ node }) => node);
@@ -60,12 +61,13 @@ const columns: readonly Column<NodeRoleAnswer>[] = [
   { title: "NOTE", cell: ({ why, drift }) => printable(why || (drift[0] ?? "-")), long: "cut" },
 ];
 
-function formatNode({ node, role, state, why, installed, steps, drift, driftCount }: NodeRoleAnswer): string {
+function formatNode({ node, role, state, why, installed, steps, drift, driftCount, blocksNewWork }: NodeRoleAnswer): string {
   const facts = factLines({
     node,
     role,
     state: why === "" ? state : `${state}: ${why}`,
     bundle: installed ? bundleText(installed) : "",
+    "new work": blocksNewWork ? blockedText(node) : "",
   });
   const section = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? "" : `\n${title}\n${lines.map((line) => `  ${printable(line)}\n`).join("")}`;

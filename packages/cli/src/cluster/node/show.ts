@@ -2,6 +2,7 @@ import type { NounName } from "@aether/core/internal/catalog";
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import { clientOf, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
+import { roleText } from "../../bundles/depot/role-text.ts";
 import { readFence, readFenceLevels } from "../../fencing/fence/api.ts";
 import { levelsFacts, nextText, stateText } from "../../fencing/fence/text.ts";
 import { describeSystem } from "../../maintenance/rollout/text.ts";
@@ -37,16 +38,18 @@ export const run: Run = async (call, shell) => {
   const [fence, fencing] =
     (await orNull(Promise.all([readFence(connection.api, name), readFenceLevels(connection.api, name)]))) ?? [];
   const system = (node.agent && (await orNull(clientOf(connection.api).rollouts.system(name)))) ?? undefined;
+  const role = (node.agent && (await orNull(clientOf(connection.api).nodeRoles.get(name)))) ?? undefined;
   const pools = node.agent?.contact === "reachable" ? await readPools(connection.api, name) : undefined;
   connection.close();
   if (call.output === "json") {
-    const shown = { ...node, instances, reserved, storagePools: pools, fence, fencing, system };
+    const shown = { ...node, instances, reserved, storagePools: pools, fence, fencing, system, roleBundle: role };
     shell.out(`${JSON.stringify({ ...shown, entries: history.map(({ entry }) => entry) })}\n`);
     return exit.done;
   }
   const facts = {
     ...describeNode(node),
     ...(system && describeSystem(system)),
+    ...(role && { bundle: roleText(role) }),
     ...(fencing && levelsFacts(fencing)),
     ...(fence && fence.waitsFor !== null && { fence: stateText(fence), next: nextText(fence) }),
   };

@@ -4,12 +4,13 @@ import { clusters, featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { changedIds, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import type { Profile } from "../../kernel/labels.ts";
 import type { World } from "../../kernel/world.ts";
-import { deploymentChooser } from "../../maintenance/rollout/desired-system.ts";
+import { deploymentChooser, deploymentChooserByProfile } from "../../maintenance/rollout/desired-system.ts";
 import { rollouts } from "../../maintenance/rollout/state.ts";
 import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
 import { pools } from "../../workloads/pool/state.ts";
-import { roleBundles, versionsOf } from "../catalogue/state.ts";
+import { roleBundles, roleLabel, versionsOf } from "../catalogue/state.ts";
 import { assignedAtOnce, AssignNodeRoles } from "./commands.ts";
 import { NodeRoleAssigned, NodeRoleReleased } from "./events.ts";
 import { nodeRoles, roleOf } from "./state.ts";
@@ -50,6 +51,12 @@ export function assignRoles(world: World, nodes: readonly string[]): readonly Do
     const bundle = isMemberNode(world, node) ? null : chooseBundle(world, role, choose(node) ?? "");
     return isSame && row.bundle === bundle ? [] : [NodeRoleAssigned.of(node, { role, bundle, incarnation })];
   });
+}
+
+/** The bundle that a host with this profile would be offered once it has the role. */
+export function chooseBundleFor(world: World, role: string, profile: Profile): string | null {
+  const deployment = deploymentChooserByProfile(world)({ ...profile, labels: { ...profile.labels, [roleLabel]: role } });
+  return chooseBundle(world, role, deployment ?? "");
 }
 
 /**

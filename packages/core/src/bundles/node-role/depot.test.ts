@@ -3,11 +3,13 @@ import { describe, expect, it } from "vitest";
 import { digestOf } from "../../identity/signature/subject.ts";
 import { makeKey, type TestKey } from "../../identity/signature/testing/keys.ts";
 import { AgentLabelled } from "../../cluster/agent/events.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { planRollout } from "../../maintenance/rollout/plan.ts";
 import { RolloutBench } from "../../maintenance/rollout/testing/rollout-bench.ts";
 import { checkKeyLevels } from "../../metal/fleet-file/decide.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
+import { secretGrants } from "../../registry.ts";
 import { RulesBench } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { blobTag } from "../../workloads/artifact/names.ts";
@@ -18,7 +20,7 @@ import { depotLimits } from "../catalogue/names.ts";
 import { catalogueBackup } from "../catalogue/restore.ts";
 import { roleBundles } from "../catalogue/state.ts";
 import { encodeRoleIndex } from "../format/parse-index.ts";
-import { nodeRoleController } from "./assignment.ts";
+import { chooseBundleFor, nodeRoleController } from "./assignment.ts";
 import { ReportNodeRole } from "./commands.ts";
 import type { RoleReceipt } from "./events.ts";
 import { mayReadRoleBlob, nodeRoles } from "./state.ts";
@@ -183,6 +185,18 @@ describe("a node's role", () => {
       ],
     });
     expect([bench.status().state, bench.host("a").tried, bench.offered("pulls")]).toEqual(["halted", [second], first]);
+    // A host that is yet to join, and is pushed its role.
+    expect(chooseBundleFor(bench.world, "gnb", bench.world.get(agents, "pulls")!.row.profile)).toBe(first);
+  });
+
+  it("gives a node the password of its own role, and of no other", () => {
+    const bench = new DepotBench();
+    bench.install("a", gnb);
+    bench.install("plain", {});
+    bench.push(1, []);
+    const path = "role-bundles/gnb/onramp-password";
+    const granted = ["a", "plain"].map((node) => secretGrants.flatMap((grant) => grant.pathsFor(bench.world, node)));
+    expect([granted, secretGrants.flatMap((grant) => grant.usersOf(bench.world, path))]).toEqual([[[path], []], ["role gnb"]]);
   });
 
   it("is refused in a class below feature level 6", () => {

@@ -1,4 +1,5 @@
 /** The noun `node-role`. It is in no backup: labels and classes are, and agents report again. */
+import type { SecretGrant } from "../../kernel/domain.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
@@ -8,8 +9,9 @@ import { ReportNodeRole } from "./commands.ts";
 import { roleDrift, roleMissing } from "./conditions.ts";
 import { nodeRoleRules } from "./decide.ts";
 import { NodeRoleAssigned, nodeRoleEvents } from "./events.ts";
+import { passwordPath } from "./password.ts";
 import { nodeRoleRoutes } from "./routes.ts";
-import { evolveNodeRole, nodeRoles, type NodeRoleRow } from "./state.ts";
+import { evolveNodeRole, nodeRoles, readableRoleOf, type NodeRoleRow } from "./state.ts";
 import { rolesInView, type NodeRoleView } from "./view-key.ts";
 
 function findOffer(world: World, { role, bundle }: NodeRoleRow): NodeRoleView["offer"] {
@@ -39,3 +41,11 @@ export const nodeRole = defineNoun({
   routes: [nodeRoleRoutes],
   conditions: [roleMissing, roleDrift],
 });
+
+export const passwordGrant: SecretGrant = {
+  pathsFor: (world, agent) => [readableRoleOf(world, agent) ?? []].flat().map(passwordPath),
+  usersOf(world, path) {
+    const role = path.split("/")[1] ?? "";
+    return path === passwordPath(role) && world.countBy(roleBundles, "role", role) > 0 ? [`role ${role}`] : [];
+  },
+};

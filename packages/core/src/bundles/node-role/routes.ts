@@ -1,14 +1,25 @@
 /** The routes of nodes' roles. */
 import * as Schema from "effect/Schema";
+import { agents } from "../../cluster/agent/state.ts";
 import { reject } from "../../kernel/command.ts";
+import { changedProfile, defaultProfile, profileChange } from "../../kernel/labels.ts";
 import { consistency, Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import type { World } from "../../kernel/world.ts";
+import { findBundles } from "../catalogue/find.ts";
+import { chooseBundleFor } from "./assignment.ts";
 import { RoleReport, RoleStep } from "./events.ts";
-import { nodeRoles, type NodeRoleRow } from "./state.ts";
+import { lacksRole, nodeRoles, type NodeRoleRow } from "./state.ts";
 
 const NodeRoleAnswer = named(
   "NodeRole",
-  Schema.Struct({ node: Schema.String, role: Schema.String, ...RoleReport.fields, steps: Schema.Array(RoleStep) }),
+  Schema.Struct({
+    node: Schema.String,
+    role: Schema.String,
+    ...RoleReport.fields,
+    steps: Schema.Array(RoleStep),
+    blocksNewWork: Schema.Boolean,
+  }),
 );
 export type NodeRoleAnswer = typeof NodeRoleAnswer.Type;
 
@@ -20,11 +31,12 @@ const unreported: RoleReport = {
   driftCount: 0,
 };
 
-const show = (node: string, { role, report, steps }: NodeRoleRow): NodeRoleAnswer => ({
+const show = (world: World, node: string, { role, report, steps }: NodeRoleRow): NodeRoleAnswer => ({
   node,
   role,
   ...(report ?? unreported),
   steps,
+  blocksNewWork: lacksRole(world, node),
 });
 
 export const nodeRoleRoutes = routeGroup("nodeRoles", "The nodes that have a role, and what they have installed.", {
@@ -39,10 +51,28 @@ export const nodeRoleRoutes = routeGroup("nodeRoles", "The nodes that have a rol
     list: {
       name: "nodes",
       tables: [nodeRoles],
-      show(rows, node, { query }): NodeRoleAnswer | undefined {
+      show(rows, node, { query }, world): NodeRoleAnswer | undefined {
         const row = rows.get(nodeRoles, node)?.row;
-        return row === undefined || row.role !== (query.role ?? row.role) ? undefined : show(node, row);
+        return row === undefined || row.role !== (query.role ?? row.role) ? undefined : show(world, node, row);
       },
+    },
+  }),
+  plan: route({
+    method: "POST",
+    path: "/v1/node-roles/plan",
+    roles: ["operator"],
+    summary: "The bundle that a host would pull",
+    description:
+      "It changes nothing. `reference` is a role; ROLE:VERSION or an id stands for itself. " +
+      "The host is the node `node`, or a new one with this class, pool and labels.",
+    payload: Schema.Struct({ reference: Schema.String, node: Schema.optional(Schema.String), ...profileChange }),
+    success: Schema.Struct({ id: Schema.String }),
+    read(world, { payload }) {
+      const found = findBundles(world, payload.reference);
+      if ("rejected" in found) return found;
+      const [{ id, row }] = found;
+      const profile = world.get(agents, payload.node ?? "")?.row.profile ?? changedProfile(defaultProfile, payload);
+      return { id: (row.role === payload.reference ? chooseBundleFor(world, row.role, profile) : null) ?? id };
     },
   }),
   get: route({
@@ -57,7 +87,7 @@ export const nodeRoleRoutes = routeGroup("nodeRoles", "The nodes that have a rol
       const row = world.get(nodeRoles, node)?.row;
       return row === undefined
         ? reject("not_found", `node ${node.slice(0, 64)} has no role`, "see: aether bundle status")
-        : show(node, row);
+        : show(world, node, row);
     },
   }),
 });

@@ -1,5 +1,7 @@
 /** A row for each node that has a role (docs/internals/bundles/depot.md). */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { isMemberNode } from "../../identity/admin/openings.ts";
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -7,7 +9,7 @@ import { nodeSystems } from "../../maintenance/rollout/state.ts";
 import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
 import type { RoleBundle } from "../catalogue/events.ts";
 import { isBlobOf, roleBundles, roleLabel } from "../catalogue/state.ts";
-import type { NodeRoleEvent, RoleReport, RoleStep } from "./events.ts";
+import { NodeRoleAssigned, type NodeRoleEvent, type RoleReport, type RoleStep } from "./events.ts";
 
 export interface NodeRoleRow {
   readonly role: string;
@@ -56,15 +58,30 @@ export function roleOf(world: World, node: string): string | undefined {
   return role === "" ? undefined : role;
 }
 
+/**
+ * Whether the node has yet to install its role, which may restart Docker or change the kernel under its workloads. It asks `roleOf`,
+ * because an auction may come before the node's row. A member installs nothing outside a rollout, so it waits for nothing.
+ */
+export function lacksRole(world: World, node: string): boolean {
+  const role = roleOf(world, node);
+  if (role === undefined || isMemberNode(world, node) || featureLevelOf(world) < NodeRoleAssigned.level) return false;
+  const row = world.get(nodeRoles, node)?.row;
+  return row?.report?.installed?.role !== role || row.incarnation !== world.get(agents, node)?.row.incarnation;
+}
+
 /** The catalogue's row of the bundle that the node has, or else is to install. */
 export function roleBundleOf(world: World, node: string): RoleBundle | undefined {
   const row = world.get(nodeRoles, node)?.row;
   return world.get(roleBundles, row?.report?.installed?.id ?? row?.bundle ?? "")?.row;
 }
 
-/** An agent may read the blobs of its role. Without one, it may read those of the role that its host deployment brings. */
-export function mayReadRoleBlob(world: World, node: string, digest: string): boolean {
+/** The role whose blobs and password an agent may read: its own, or without one the role that its host deployment brings. */
+export function readableRoleOf(world: World, node: string): string | undefined {
   const system = world.get(hostDeployments, world.get(nodeSystems, node)?.row.deployment ?? "")?.row.system;
-  const role = roleOf(world, node) ?? (system?.driver === "bundle" ? system.role : undefined);
+  return roleOf(world, node) ?? (system?.driver === "bundle" ? system.role : undefined);
+}
+
+export function mayReadRoleBlob(world: World, node: string, digest: string): boolean {
+  const role = readableRoleOf(world, node);
   return role !== undefined && isBlobOf(world, role, digest);
 }

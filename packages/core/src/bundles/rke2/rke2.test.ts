@@ -69,7 +69,8 @@ function makeFleet() {
     relabel: (node: string, role: string) =>
       void [world.apply([AgentLabelled.of(node, { profile: profile(role) })]), settle(`agent/${node}`)],
     parts: () => Object.fromEntries(Array.from(world.all(rke2Nodes), ({ id, row }) => [id, `${row.mode} ${row.server ?? "-"}`])),
-    tokens: (node: string) => secretGrants.flatMap((grant) => grant.pathsFor(world, node)),
+    tokens: (node: string) =>
+      secretGrants.flatMap((grant) => grant.pathsFor(world, node)).filter((path) => path.startsWith("rke2/")),
   };
 }
 

@@ -64,7 +64,7 @@ export const rke2Node = defineNoun({
   view: {
     key: rke2NodesInView,
     to: "self",
-    render: ({ cluster, mode, server }) => ({ cluster, mode, server }),
+    render: ({ cluster, mode, server, serves }) => ({ cluster, mode, server, hasServed: serves !== null }),
   },
 });
 

@@ -7,6 +7,8 @@ export interface Rke2Membership {
   readonly mode: Rke2Mode;
   /** The URL at which it registers. Null for the first server, and while no server is installed. */
   readonly server: string | null;
+  /** It has been an installed server of this cluster. */
+  readonly hasServed?: boolean;
 }
 
 export const rke2NodesInView = viewKey<Rke2Membership>("rke2-node");

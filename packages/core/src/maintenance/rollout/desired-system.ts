@@ -2,6 +2,7 @@
 import { bundleLabel, offerOf } from "../../bundles/catalogue/state.ts";
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { machineOfNode } from "../../fencing/levels/state.ts";
+import type { Profile } from "../../kernel/labels.ts";
 import type { World } from "../../kernel/world.ts";
 import { machines } from "../../metal/machine/state.ts";
 import type { DeployedSystem } from "../../metal/objects/host-deployment.ts";
@@ -14,13 +15,22 @@ import { byPrecedence, installedIdOf, pins, selects, systemIdOf, type NodeSystem
 
 /** Gives the name of the deployment that has a node. It is valid while deployments and pools stay as they are. */
 export function deploymentChooser(world: World): (node: string) => string | undefined {
+  if (world.count(hostDeployments) === 0) return () => undefined;
+  const choose = deploymentChooserByProfile(world);
+  return (node) => {
+    const agent = world.get(agents, node)?.row;
+    if (agent === undefined || agentLifecycle(agent) !== "active" || agent.duty === "shutting-down") return undefined;
+    return choose(agent.profile);
+  };
+}
+
+/** The same for a host that may not have joined yet. */
+export function deploymentChooserByProfile(world: World): (profile: Profile) => string | undefined {
   const ordered = byPrecedence(Array.from(world.all(hostDeployments), ({ id, row }) => [id, row] as const));
   const selecting = selectingPools(world);
-  return (node) => {
-    const agent = ordered.length === 0 ? undefined : world.get(agents, node)?.row;
-    if (agent === undefined || agentLifecycle(agent) !== "active" || agent.duty === "shutting-down") return undefined;
-    const pool = poolAmong(selecting, agent.profile);
-    return ordered.find(([, deployment]) => selects(deployment, agent.profile, pool))?.[0];
+  return (profile) => {
+    const pool = poolAmong(selecting, profile);
+    return ordered.find(([, deployment]) => selects(deployment, profile, pool))?.[0];
   };
 }
 

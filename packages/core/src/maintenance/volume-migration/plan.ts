@@ -15,7 +15,7 @@ import { spareHolders } from "../../workloads/migration/state.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { specWithDisks } from "../../workloads/placement/disks.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
-import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
 import { whyImmovable } from "../../workloads/scheduler/migratable.ts";
 import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
 import { isResponding, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
@@ -217,7 +217,7 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
   if (node === plan.from) return null;
   const candidate = findCandidate(world, node);
   if (candidate === undefined) return "it has left the cluster";
-  const reason = plan.spec === undefined ? candidate.unavailable : ineligibility(candidate, plan.spec.constraints);
+  const reason = ineligibilityForNew(candidate, plan.spec?.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
   if (isOld(world, node)) return "its agent is older than 0.6.0";
   const left = volumesOn(world, plan, plan.from).find(({ id }) => plan.volumes.every((each) => each.id !== id));

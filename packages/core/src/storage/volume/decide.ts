@@ -31,7 +31,7 @@ import * as events from "./events.ts";
 import { unbound, viewersOf, volumes, type Volume } from "./state.ts";
 import { roomFor } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
 import { sumAccount, quotaExcess } from "../../workloads/scheduler/ledger.ts";
 import { isResponding, estimateLossMs, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { findRival } from "../../workloads/scheduler/volume-rival.ts";
@@ -188,7 +188,7 @@ function assignReplica(
     const candidate = findCandidate(world, node);
     // A node that has a migration's copy of the volume must not get another.
     if (allCopyHolders(world, volume.id).includes(node)) return [];
-    if (node === primary || candidate === undefined || ineligibility(candidate, constraints) !== null) return [];
+    if (node === primary || candidate === undefined || ineligibilityForNew(candidate, constraints) !== null) return [];
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
     const { profile, incarnation } = candidate;
     const score = computeScore(

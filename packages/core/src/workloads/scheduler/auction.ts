@@ -150,9 +150,7 @@ export class WorkloadAuction {
     for (const bidder of bidders) {
       const { name, offer, account, profile } = bidder;
       const siblings = this.#spread.countAt(bidder);
-      // A node that tries a new system takes only the instances that can run nowhere else.
-      const bar =
-        bidder.isOnTrial === true && pending.node === undefined ? { reason: "trial" } : this.#barOf(name, siblings, pending);
+      const bar = (pending.node === undefined ? barOfChangingHost(bidder) : null) ?? this.#barOf(name, siblings, pending);
       const score = bar ?? computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
       if (typeof score === "number") {
         keepBest(bids, buildBid(bidder, score, siblings), this.#order);
@@ -266,4 +264,10 @@ export class WorkloadAuction {
     if (this.#spec.tenant !== undefined) ledger.charge("tenant", this.#spec.tenant, charge);
     for (const port of this.#ports) ledger.takePort(node, port);
   }
+}
+
+/** A node that installs its role or tries a new system takes only the instances that can run nowhere else. */
+function barOfChangingHost({ name, lacksRole, isOnTrial }: Bidder): Reason | null {
+  if (lacksRole === true) return { reason: "role", detail: `see: aether bundle status ${name}` };
+  return isOnTrial === true ? { reason: "trial" } : null;
 }

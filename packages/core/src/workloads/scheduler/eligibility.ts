@@ -1,4 +1,5 @@
 /** What the rows say of a node: whether it may take a workload, and what has become of its placements. */
+import { lacksRole } from "../../bundles/node-role/state.ts";
 import { agents, isGone, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { nodeClasses } from "../../metal/objects/state.ts";
 import { isFencedOff, isProven } from "../../fencing/fence/state.ts";
@@ -17,6 +18,8 @@ export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
   readonly isIdle?: boolean;
   /** Its system is about to be switched, or is not confirmed and may be reset. It takes only the instances that no other node can. */
   readonly isOnTrial?: boolean;
+  /** It has yet to install its role. It keeps its instances and volumes, and gets no others. */
+  readonly lacksRole?: boolean;
 }
 
 /** Undefined unless the node is an agent of this cluster now. */
@@ -36,6 +39,7 @@ export function findCandidate(world: World, name: string): Candidate | undefined
     unavailable,
     isIdle,
     ...((isOnTrial(world, name) || isVacating(world, name)) && { isOnTrial: true }),
+    ...(lacksRole(world, name) && { lacksRole: true }),
   };
 }
 
@@ -52,6 +56,10 @@ export function mismatch(
 
 /** Why the node is not asked, or null. */
 export const ineligibility = (node: Candidate, wanted: Constraints): string | null => mismatch(node, wanted) ?? node.unavailable;
+
+/** The same for an instance or a volume that is not on the node yet. */
+export const ineligibilityForNew = (node: Candidate, wanted: Constraints | undefined): string | null =>
+  (wanted ? ineligibility(node, wanted) : node.unavailable) ?? (node.lacksRole === true ? "role" : null);
 
 /** `lost`: nothing is heard of the placement, and it may still run. `gone`: an operator has given up its host, which holds no lease. */
 export function placementPresence(world: World, { node, incarnation }: PlacementRow): "present" | "lost" | "gone" {

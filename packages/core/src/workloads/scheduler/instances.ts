@@ -71,7 +71,7 @@ function daemonSlots(
   return world.by(agents, "standing", "active").flatMap(({ id }) => {
     const node = findCandidate(world, id);
     if (node === undefined || mismatch(node, constraints) !== null) return [];
-    if (node.unavailable === null) return id;
+    if (node.unavailable === null) return node.lacksRole === true && !bySlot.has(id) ? [] : id;
     if (node.unavailable === "contact") return bySlot.has(id) ? id : [];
     return bySlot.get(id)?.some(({ row }) => isActive(row)) === true && !hasOnlyDaemons(world, id) ? id : [];
   });

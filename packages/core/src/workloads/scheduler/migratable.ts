@@ -26,7 +26,7 @@ import { isReader, isShared, isStandalone, roomFor, storageKey } from "../spec/s
 import type { Template } from "../spec/spec.ts";
 import { tenants } from "../tenant/state.ts";
 import { workloads } from "../workload/state.ts";
-import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
+import { findCandidate, ineligibilityForNew, placementPresence } from "./eligibility.ts";
 import type { Workload } from "./instances.ts";
 import { readersOf, withoutFormerDrivers } from "./volume-claims.ts";
 
@@ -104,7 +104,7 @@ export function migrationNeeds(world: World, { id, row: { spec } }: Workload, { 
 /** What the rows say against a node, besides what any auction checks. */
 export function whyNotTarget(world: World, workload: Workload, source: Placement, node: string): string | null {
   const candidate = findCandidate(world, node);
-  const reason = candidate === undefined ? "duty" : ineligibility(candidate, workload.row.spec.constraints);
+  const reason = candidate === undefined ? "duty" : ineligibilityForNew(candidate, workload.row.spec.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
   if (agentLevelOf(world, node) < 6) return `the agent of ${node} is older than 0.6.0`;
   const router = staleRouterTo(world, node);

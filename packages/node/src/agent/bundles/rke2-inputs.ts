@@ -2,11 +2,11 @@
 import { rke2NodesInView, rke2SecretsOf } from "@aether/core/internal/bundles/rke2/view-key";
 import type { FetchSecrets } from "../workloads/resources/fetch-secrets.ts";
 
-export type Rke2Inputs = { readonly inputs: Readonly<Record<string, string>> } | { readonly waiting: string };
+export type FetchedInputs = { readonly inputs: Readonly<Record<string, string>> } | { readonly waiting: string };
 
 type View = Parameters<typeof rke2NodesInView.entries>[0];
 
-export async function fetchRke2Inputs(view: View, fetchSecrets: FetchSecrets, signal: AbortSignal): Promise<Rke2Inputs> {
+export async function fetchRke2Inputs(view: View, fetchSecrets: FetchSecrets, signal: AbortSignal): Promise<FetchedInputs> {
   const [, membership] = rke2NodesInView.entries(view)[0] ?? [];
   if (membership === undefined) return { waiting: "it is in no RKE2 cluster: see aether bundle rke2 set --help" };
   const { cluster, mode, server } = membership;

@@ -3,6 +3,7 @@
  * workload's instances with its declaration. It yields events to record, vacancies (instances that need a node, and go to auction),
  * departures (virtual machines to migrate) and obstacles (why an instance cannot be auctioned).
  */
+import { nodeRoles } from "@aether/core/internal/bundles/node-role/state";
 import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
 import { isEvacuated } from "@aether/core/internal/cluster/agent/decide";
 import { agents } from "@aether/core/internal/cluster/agent/state";
@@ -68,6 +69,7 @@ export const workloadController = (ports: AuctionPorts): NodeController => ({
     agents,
     fences,
     nodeSystems,
+    nodeRoles,
     targets,
     pools,
     nodeClasses,
@@ -142,7 +144,7 @@ class Scheduler implements Reconciler {
     if (freeing.length > 0 || stored.length > 0 || hasReleased) this.#queue.capacityChanged();
     // A target is a node's part in an operation, and its id ends in the node's name.
     const operated = changed(targets).map((id) => id.slice(id.indexOf("/") + 1));
-    const nodes = [...changed(agents), ...changed(fences), ...changed(nodeSystems), ...operated, ...this.#candidates.held].filter(
+    const nodes = [...[agents, fences, nodeSystems, nodeRoles].flatMap(changed), ...operated, ...this.#candidates.held].filter(
       (name) => this.#candidates.refresh(name),
     );
     for (const node of nodes) this.#markOn(node);

@@ -31,6 +31,7 @@ export async function planRebalance(
     const node = findCandidate(world, id);
     return node?.unavailable === null &&
       node.isOnTrial !== true &&
+      node.lacksRole !== true &&
       node.pool === (pool ?? node.pool) &&
       staleRouterTo(world, id) === undefined
       ? id

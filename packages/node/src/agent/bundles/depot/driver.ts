@@ -51,7 +51,9 @@ export class BundleDriver implements SystemDriver<"bundle"> {
   async check(order: Order, call: Call): Promise<StageFacts> {
     const source = await this.#open(order, call);
     if (source === undefined) return { needsReboot: false, fetchBytes: 0 };
-    await this.#run({ verb: "check", source, allowOlder: order.allowOlder }, call);
+    // The check plans, and some components cannot be planned without their inputs.
+    const inputs = await this.#launcher.awaitInputs(source, roleCall(call));
+    await this.#run({ verb: "check", source, inputs, allowOlder: order.allowOlder }, call);
     const missing = await new Store(this.#host.root, source, call.signal).listMissing(source.index);
     return { needsReboot: false, fetchBytes: missing.reduce((sum, file) => sum + blobOf(file).bytes, 0) };
   }

@@ -1,16 +1,20 @@
 /** The agent's use of the launcher. The first pull and the rollout driver share one, so that they measure the host's drift only once. */
 import type { OfferedBundle } from "@aether/core/internal/bundles/catalogue/names";
+import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index";
+import { needsPassword, passwordPath } from "@aether/core/internal/bundles/node-role/password";
+import { rke2NodesInView } from "@aether/core/internal/bundles/rke2/view-key";
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import type { OperationHost } from "../../maintenance/operation/handlers.ts";
 import { pause } from "../../maintenance/operation/pause.ts";
 import type { View } from "../../ports.ts";
+import { hasJoined } from "../components/rke2-join.ts";
 import { LauncherFault, type LauncherResult } from "../launcher/events.ts";
 import type { Inputs } from "../launcher/inputs.ts";
 import type { LauncherOptions } from "../launcher/launch.ts";
 import { runLauncher } from "../launcher/run.ts";
 import { readInstalled, type Installed } from "../launcher/state.ts";
-import { fetchRke2Inputs } from "../rke2-inputs.ts";
+import { fetchRke2Inputs, type FetchedInputs } from "../rke2-inputs.ts";
 import { openOffer, type DepotSource } from "./member-source.ts";
 
 export type RolePorts = Pick<
@@ -32,6 +36,8 @@ const driftKeptMs = 240_000;
 const inputsPollMs = 3_000;
 
 const fetchNothing = () => Promise.resolve([]);
+
+const hasRke2 = (index: RoleIndex | undefined): boolean => index?.components.some(({ kind }) => kind === "rke2") === true;
 
 const hosts = new WeakMap<RolePorts, RoleHost>();
 
@@ -82,16 +88,47 @@ export class RoleHost {
 
   /** Waits until the cluster gives this node what the bundle needs. */
   async awaitInputs({ index }: BundleSource, call: RoleCall): Promise<Inputs> {
-    const hasRke2 = (one: typeof index | undefined): boolean => one?.components.some(({ kind }) => kind === "rke2") === true;
-    if (!hasRke2(index)) return {};
     for (;;) {
-      const found = await fetchRke2Inputs(call.view(), this.#p.fetchSecrets ?? fetchNothing, call.signal);
-      if ("inputs" in found) return found.inputs;
-      // A host that has RKE2 can do with the part and the tokens on its disk.
-      if (hasRke2((await this.readInstalled())?.index)) return {};
-      call.waits?.(found.waiting);
+      const before = (await this.readInstalled())?.index;
+      const found = [await this.#fetchRke2(index, before, call), await this.#fetchPassword(index, before)];
+      const [waiting] = found.flatMap((one) => ("waiting" in one ? one.waiting : []));
+      if (waiting === undefined)
+        return Object.fromEntries(found.flatMap((one) => ("inputs" in one ? Object.entries(one.inputs) : [])));
+      call.waits?.(waiting);
       await pause(this.#p.clock, inputsPollMs, call.signal);
     }
+  }
+
+  async #fetchRke2(index: RoleIndex, before: RoleIndex | undefined, { view, signal }: RoleCall): Promise<FetchedInputs> {
+    if (!hasRke2(index)) return { inputs: {} };
+    const [seen, { node, root, fetchSecrets = fetchNothing }] = [view(), this.#p];
+    const { mode, hasServed = false } = rke2NodesInView.get(seen, node) ?? {};
+    // The launcher takes a token as the order to start anew. Only a person may give that order: the old cluster may yet be restored.
+    if (mode === "first-server" && (hasServed || hasRke2(before)) && !hasJoined(root))
+      throw new Error(
+        "this host's RKE2 data is gone, and as the only server it would start an empty cluster; restore a snapshot of etcd, " +
+          "or start anew: docs/guides/bundles/rke2.md#a-server-that-has-lost-its-data",
+      );
+    const found = await fetchRke2Inputs(seen, fetchSecrets, signal);
+    // A host that has RKE2 can do with the part and the tokens on its disk.
+    return "waiting" in found && hasRke2(before) ? { inputs: {} } : found;
+  }
+
+  /** Only once for a host: an account keeps its first password, and the daemon's copy must stay the same. */
+  async #fetchPassword(index: RoleIndex, before: RoleIndex | undefined): Promise<FetchedInputs> {
+    const hasDaemon = (one: RoleIndex): boolean => one.components.some(({ kind }) => kind === "aether_ops");
+    const hasIt = before !== undefined && needsPassword(before) && (hasDaemon(before) || !hasDaemon(index));
+    if (!needsPassword(index) || hasIt) return { inputs: {} };
+    const path = passwordPath(index.role);
+    const [answer = { fault: "no answer" }] = await (this.#p.fetchSecrets ?? fetchNothing)([path]);
+    if ("fault" in answer) return { waiting: `for its password (${answer.fault}); store it: aether secret set ${path} -` };
+    return {
+      inputs: {
+        "onramp-password": Buffer.from(answer.value, "base64")
+          .toString()
+          .replace(/\r?\n$/, ""),
+      },
+    };
   }
 
   async #check(): Promise<readonly string[]> {
