@@ -2,6 +2,8 @@
  * A management host is installed and claimed, and gives other hosts their roles. The hosts are the lab's: they have their own systemd and
  * this computer's kernel, so their roles leave the kernel alone. The tests build on each other.
  */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { exit } from "../../base/terminal/failure.ts";
@@ -29,7 +31,7 @@ describe.skipIf(obstacle !== null)(
     }
 
     beforeAll(async () => {
-      site = new Site(await HostsLab.open([{ name: "alpha" }, { name: "beta" }, { name: "gamma" }]));
+      site = new Site(await HostsLab.open([{ name: "alpha" }, { name: "beta" }, { name: "gamma" }, { name: "delta" }]));
       [alpha, beta, gamma] = [
         labHost(site.lab, "alpha", "192.0.2.11"),
         labHost(site.lab, "beta", "192.0.2.12"),
@@ -120,6 +122,34 @@ describe.skipIf(obstacle !== null)(
       );
       await site.aether("bundle status gamma --watch");
       expect(await on(gamma, "aether agent status; aetherd bundle check")).toContain("connected");
+    });
+
+    it("a node without a role is labelled, and its agent installs what was sent", async () => {
+      const delta = labHost(site.lab, "delta", "192.0.2.14");
+      const token = (await site.operator.run("agent", "token", "create", "--quiet")).stdout;
+      await carry("gnb-1.role", delta);
+      await on(
+        delta,
+        `mv /root/aether /opt/aether; /opt/aether/bin/aether agent join --token ${token.trim()} ${alpha.address}:8400`,
+      );
+      const line = `node bootstrap root@${delta.address} --role gnb`;
+      expect(await site.aether(`${line}:1`, exit.usage)).toContain("is a node already");
+      expect(await site.aether(line)).toContain("node delta is on duty, with gnb 1");
+      expect(await site.aether("node show delta")).toMatch(/^labels +role-bundle=gnb$[^]*^bundle +gnb 1$/m);
+      expect(await site.aether("bundle status delta")).toMatch(/fetch +1: 0 of/);
+    });
+
+    it("a push takes the version that the role's nodes run, while a newer one waits in its rollout", async () => {
+      site.writeSpec("gnb", 2, { files: [{ path: "/etc/gnb.conf", content: "band 41\n" }], aether: { mode: "agent" } });
+      await site.build("gnb");
+      await site.aether(`bundle push ${site.stick}/gnb-2.role`);
+      const fleet = join(site.stick, "fleet.toml");
+      const selection = 'labels = { role-bundle = "gnb" }\napproval = true';
+      writeFileSync(fleet, `[host_deployments.masts]\nsystem = { driver = "bundle", role = "gnb" }\n${selection}\n`);
+      await site.aether(`apply ${fleet} --yes`);
+      await expect.poll(() => site.aether("rollout status masts"), patiently).toContain("approve");
+      await site.aether(`node bootstrap root@${gamma.address} --role gnb`);
+      expect(await on(gamma, "cat /etc/gnb.conf")).toBe("band 78\n");
     });
   },
 );

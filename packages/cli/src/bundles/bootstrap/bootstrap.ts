@@ -4,7 +4,6 @@ import type { RoleIndex } from "@aether/core/internal/bundles/format/role-index"
 import type { NodeRoleAnswer } from "@aether/core/internal/bundles/node-role/routes";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { loginPattern } from "@aether/core/internal/config/hosts-section";
-import { isRecord } from "@aether/core/internal/kernel/json";
 import { formatSigners } from "@aether/node/internal/agent/bundles/launcher/admit";
 import { exitCodeOf, type LauncherEvent } from "@aether/node/internal/agent/bundles/launcher/events";
 import { inputKinds } from "@aether/node/internal/agent/bundles/launcher/inputs";
@@ -26,7 +25,8 @@ import { printResult } from "../../base/terminal/result.ts";
 import { homePath, readTextFile } from "../../base/terminal/text-file.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { openDepotBundle } from "../depot/depot-source.ts";
-import { withDepot } from "../depot/with-depot.ts";
+import { checkReference, withDepot } from "../depot/with-depot.ts";
+import { chooseVerb, type Push } from "./choose-verb.ts";
 import { RemoteHost, type HostFacts } from "./remote-host.ts";
 import type { Invitation, Launch } from "./scripts.ts";
 
@@ -46,13 +46,13 @@ export const run: Run = async (call, shell) => {
     report: (text: string) => progress.say(printable(text)),
   };
   const bootstrap = async (connection: Connection): Promise<void> => {
-    const source = await openDepotBundle(connection, call.text("role") ?? "");
-    const launch = { ...(await prepareLaunch(connection.api, source, inputs)), ...inputs };
-    if (launch.verb === "stage" && call.text("role") !== source.index.role)
-      throw usage(`${source.index.role} has RKE2, so the cluster chooses its version`, `write --role ${source.index.role}`);
     const host = new RemoteHost(logins, login);
     const facts = await host.readFacts();
+    const hasJoined = facts("cluster").length > 0;
+    const source = await openDepotBundle(connection, await chooseBundle(connection.api, call, facts));
+    const push = { ...inputs, reference: call.text("role") ?? "", isBareNode: hasJoined && facts("bundle").length === 0 };
     refuseUnfit(facts, source.index, connection, login);
+    const launch = await prepareLaunch(connection.api, source, push);
     const install = async (invitation: Invitation | null) => {
       const sent = await host.send(source, facts, waiting.report);
       const launched = await host.launch(launch, (event) => showEvent(event, progress));
@@ -64,7 +64,6 @@ export const run: Run = async (call, shell) => {
       waiting.report("joining the cluster");
       return { bytes: sent, result: launched, name: await host.join(invitation, waiting.withinMs) };
     };
-    const hasJoined = facts("cluster").length > 0;
     const { bytes, result, name } = await (hasJoined ? install(null) : withToken(connection, call, source.index.role, install));
     const labels = { [roleLabel]: source.index.role };
     if (hasJoined) await clientOf(connection.api).agents.label(name, once({ body: { labels } }));
@@ -99,36 +98,22 @@ async function readInputs(call: Invocation): Promise<Inputs> {
   return { settings: split("set", "plain").map((pair) => pair.join("=")), secrets: await Promise.all(secrets) };
 }
 
-async function prepareLaunch(api: Api, source: BundleSource, { settings, secrets }: Inputs): Promise<Omit<Launch, keyof Inputs>> {
-  const { index } = source;
+/** For a role without a version, what the host would pull: so no version that is on trial, or has failed it. */
+async function chooseBundle(api: Api, call: Invocation, facts: HostFacts): Promise<string> {
+  const [reference, [node]] = [checkReference(call.text("role") ?? ""), facts("node")];
+  const body = { reference, node, ...parseProfileFlags(call, call.texts("label")) };
+  return (await clientOf(api).nodeRoles.plan({ body })).id;
+}
+
+async function prepareLaunch(api: Api, source: BundleSource, push: Omit<Push, "index" | "rke2Cluster">): Promise<Launch> {
+  const [{ index }, { settings, secrets }] = [source, push];
   const { policy } = await clientOf(api).signers.get();
   if (policy === null) throw new Failure(exit.rejected, "the cluster has no signers", "aether cluster signer set FILE");
   const fault = verifyIndex(source, policy, Date.now());
   if (fault !== null) throw new Failure(exit.rejected, fault, "then push it again");
-  if (index.components.some(({ kind, settings: of }) => kind === "aether" && isRecord(of) && of["mode"] === "management"))
-    throw new Failure(
-      exit.rejected,
-      `${index.role} starts a cluster of its own`,
-      "install it on its host: docs/guides/bundles/management.md",
-    );
-  const hasMode = settings.some((one) => one.startsWith("rke2-mode="));
-  if (hasMode) await refuseDeclared(api, index.role);
-  // The cluster hands RKE2's mode and token only to a node, so there the agent installs what was sent.
-  const isForAgent = index.components.some(({ kind }) => kind === "rke2") && !hasMode;
-  if (isForAgent && settings.length + secrets.length > 0)
-    throw usage(
-      `${index.role} has RKE2, and gets its inputs from the cluster`,
-      "leave out --set and --secret, or add --set rke2-mode=MODE",
-    );
-  return { verb: isForAgent ? "stage" : "install", index, signers: formatSigners(policy) };
-}
-
-/** A mode that is given by hand could make a second first server. */
-async function refuseDeclared(api: Api, role: string): Promise<void> {
   const { clusters } = await clientOf(api).rke2.list();
-  const declared = clusters.find(({ serverRole, agentRoles }) => [serverRole, ...agentRoles].includes(role));
-  if (declared !== undefined)
-    throw new Failure(exit.rejected, `the RKE2 cluster ${declared.name} gives ${role} its mode`, "leave out --set and --secret");
+  const rke2Cluster = clusters.find(({ serverRole, agentRoles }) => [serverRole, ...agentRoles].includes(index.role))?.name;
+  return { verb: chooseVerb({ ...push, index, rke2Cluster }), index, signers: formatSigners(policy), settings, secrets };
 }
 
 /** The launcher checks the rest, but cannot run on another processor. */

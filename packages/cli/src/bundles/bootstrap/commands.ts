@@ -9,11 +9,11 @@ export const nodeBootstrapCommand: CommandSpec = {
     "uses sudo. After an interruption run it again: it sends only what is missing.",
   examples: [
     { line: "aether node bootstrap admin@10.0.0.21 --role gnb", about: "" },
-    { line: "aether node bootstrap root@mast-7 --role gnb:1.2.0 --name mast-7", about: "not the newest version" },
+    { line: "aether node bootstrap root@mast-7 --role gnb:1.2.0 --name mast-7", about: "this version" },
   ],
   args: [{ name: "host", about: "what you type after ssh: [USER@]HOST, or ssh://USER@HOST:PORT" }],
   flags: [
-    { ...text("role", "ROLE", "ROLE for its newest bundle, or ROLE:VERSION"), required: true },
+    { ...text("role", "ROLE", "ROLE for the bundle that a pull would take, or ROLE:VERSION"), required: true },
     text("name", "NAME", "the node's name (default: from the host name)"),
     texts("label", "KEY=VALUE", "a label; may be repeated"),
     ...profileFlags,

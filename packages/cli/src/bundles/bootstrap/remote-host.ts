@@ -27,7 +27,9 @@ import {
 } from "./scripts.ts";
 
 /** The values of each word that `factsScript` prints. */
-export type HostFacts = (word: "system" | "architecture" | "installed" | "cluster" | "stored" | "uploaded") => readonly string[];
+export type HostFacts = (
+  word: "system" | "architecture" | "installed" | "cluster" | "node" | "bundle" | "stored" | "uploaded",
+) => readonly string[];
 
 const again = "run the same command again, it goes on";
 

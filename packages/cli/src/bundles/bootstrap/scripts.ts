@@ -15,7 +15,9 @@ export const factsScript = `${preamble}(. /etc/os-release; echo "system $ID \${V
 echo "architecture $(dpkg --print-architecture 2>/dev/null || uname -m)"
 [ ! -e /etc/systemd/system/aetherd.service ] || echo installed yes
 identity=${systemFolder}/agent.json
-grep -qs '"ended"' $identity || sed -n 's/.*"clusterId":"\\([0-9a-f]*\\)".*/cluster \\1/p' $identity 2>/dev/null || true
+grep -qs '"ended"' $identity || sed -n 's/.*"clusterId":"\\([0-9a-f]*\\)".*/cluster \\1\\n/p' $identity 2>/dev/null || true
+grep -qs '"ended"' $identity || sed -n 's/.*"name":"\\([^"]*\\)".*/node \\1\\n/p' $identity 2>/dev/null || true
+[ ! -e ${stateFolder}/installed.json ] || echo bundle yes
 ls ${stateFolder}/store 2>/dev/null | sed 's/^/stored /'
 ls ${upload}/blobs/sha256 2>/dev/null | sed 's/^/uploaded /'
 `;
