@@ -8,8 +8,8 @@ type Off = (kind: (typeof agentFaultKinds)[number] | "partition" | "skew" | "sta
 
 /** Rates are per virtual second and host, unless a field says otherwise. */
 export interface AgentsPlan {
-  /** How many hosts run an agent. */
-  readonly simHosts: number;
+  /** How many hosts run an agent. The pinned plans in regressions/ hold this name. */
+  readonly boxes: number;
   /** So many members have an agent on their host. */
   readonly onMembers?: number;
   /** The members have no faults, nor has the first host. */
@@ -56,9 +56,9 @@ export function drawAgents(seed: number, off: Off): AgentsPlan {
   const draw = makeStream(seed, "plan/agents");
   // A quarter of the seeds are spared each fault, so that the other faults show alone.
   const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
-  const [simHosts, calm] = [3 + draw.below(5), draw.chance(0.15)];
+  const [boxes, calm] = [3 + draw.below(5), draw.chance(0.15)];
   return {
-    simHosts,
+    boxes,
     calm,
     drainsPerS: 0.12,
     timeStepsPerS: off("skew", 0.03),

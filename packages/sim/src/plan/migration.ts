@@ -30,7 +30,7 @@ export function withMigrations<P extends Base>(
   off: (kind: (typeof migrationFaultKinds)[number], value: number) => number,
 ) {
   const [{ agents, workloads, fences }, draw] = [plan, makeStream(plan.seed, "plan/migrations")];
-  const [members, times, simHosts] = [draw.pick([1, 3, 3]), draw.pick([2, 5, 15]), 3 + draw.below(2)];
+  const [members, times, boxes] = [draw.pick([1, 3, 3]), draw.pick([2, 5, 15]), 3 + draw.below(2)];
   const migrations: MigrationsPlan = {
     machines: 2 + draw.below(3),
     migrationsPerS: draw.between(0.4, 1.2),
@@ -41,7 +41,7 @@ export function withMigrations<P extends Base>(
   return {
     ...slowed(plan, 2),
     // Faults that are aimed at a migration spare no host.
-    ...(rarer && { agents: { ...rarer, simHosts, drainsPerS: 0.04, calm: false } }),
+    ...(rarer && { agents: { ...rarer, boxes, drainsPerS: 0.04, calm: false } }),
     ...(workloads && { workloads: { ...workloads, programFaults: workloads.programFaults / times } }),
     ...(fences && { fences: slowed(fences, times / 4) }),
     profile: "migrations" as const,

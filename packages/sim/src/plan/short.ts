@@ -30,7 +30,7 @@ export function shortened<P extends Base>(plan: P) {
     ...plan,
     short: true,
     members: draw.chance(0.3) || outages.exile === "long" ? 1 : Math.min(plan.members, 3),
-    ...(agents && { agents: { ...agents, simHosts: 3, drainsPerS: agents.drainsPerS / 2 } }),
+    ...(agents && { agents: { ...agents, boxes: 3, drainsPerS: agents.drainsPerS / 2 } }),
     ...(workloads && { workloads: { ...workloads, ordersPerS: workloads.ordersPerS / 4 / slower } }),
     machines: { ...slowed(machines, slower), computers: 1, uses: 2, ordersPerS: machines.ordersPerS / 2 / slower },
     ...(fences && { fences: { ...slowed(fences, slower), leaderFaults: fences.leaderFaults / slower } }),

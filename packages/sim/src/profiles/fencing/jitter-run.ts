@@ -31,7 +31,7 @@ export function jitterPlan(seed: number, forMs: number, stallMs?: number): Plan 
     restartsPerS: 0.2,
     network: { ...quiet.network, meanMs: 20, loss: jitter.loss, capacity: 4_096 },
     device: { ...quiet.device, meanMs: 5, stallChance: 0.001, stallMs: 1_000 },
-    agents: { ...quiet.agents, simHosts: 10, calm: false, drainsPerS: 0, jitter: { ...jitter, ...stalls } },
+    agents: { ...quiet.agents, boxes: 10, calm: false, drainsPerS: 0, jitter: { ...jitter, ...stalls } },
     workloads: { ...quiet.workloads, ordersPerS: 0, biddersMax: defaultPool.biddersMax },
     fences: { ...quiet.fences, pool: defaultPool },
   };

@@ -66,7 +66,7 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
   scene.repeat("choices", 0.05, () => cluster.order(setPool()));
   if (scene.plan.jitter !== undefined)
     return scene.beforeEnd(15_000, () =>
-      insist(cluster, DeclareWorkload.of("db", { spec: singletonOnEach(scene.plan.simHosts, draw) })),
+      insist(cluster, DeclareWorkload.of("db", { spec: singletonOnEach(scene.plan.boxes, draw) })),
     );
   insist(cluster, setQuota(), () =>
     scene.beforeEnd(draw.between(0, cluster.plan.profile === "fences" ? 3_000 : 8_000), () => send(names.map(declare))),

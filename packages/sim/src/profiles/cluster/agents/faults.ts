@@ -9,7 +9,7 @@ export function injectFaults(scene: Scene, simHosts: readonly SimHost[], addHost
   const { plan } = scene;
   const inject = (name: string, perS: number, fault: Fault): void => {
     const draw = scene.cluster.stream(`agents/${name}`);
-    scene.repeat(name, perS * plan.simHosts, () => {
+    scene.repeat(name, perS * plan.boxes, () => {
       const exposed = simHosts.filter(({ spared, process }) => !spared && process?.paused === false);
       if (exposed.length === 0) return;
       scene.count(name);

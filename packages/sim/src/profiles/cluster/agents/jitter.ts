@@ -18,7 +18,7 @@ export function injectJitter(scene: Scene, plan: JitterPlan, simHosts: readonly 
   const [{ world, nodes }, draw] = [cluster, cluster.stream("agents/jitter")];
   const logUniform = ([low, high]: readonly [number, number]): number => low * (high / low) ** draw.next();
   const restsUntil = new Map<SimHost, number>();
-  scene.repeat("stalls", plan.stallsPerS * scene.plan.simHosts, () => {
+  scene.repeat("stalls", plan.stallsPerS * scene.plan.boxes, () => {
     const [simHost, ms] = [draw.pick(simHosts.filter(({ retired }) => !retired)), logUniform(plan.stallMs)];
     if (simHost.process?.paused !== false || world.now < (restsUntil.get(simHost) ?? plan.restMs)) return;
     if (plan.restMs > 0) restsUntil.set(simHost, world.now + ms + plan.restMs);

@@ -24,17 +24,17 @@ export class Operator {
 
   start(): void {
     const scene = this.#scene;
-    const { simHosts, removalsPerS } = scene.plan;
-    const names = Array.from({ length: simHosts }, (_, i) => `a${i + 2}`);
+    const { boxes: hostCount, removalsPerS } = scene.plan;
+    const names = Array.from({ length: hostCount }, (_, i) => `a${i + 2}`);
     this.#invite(["a1"], 1);
     // One host too many: they race for the last use.
     this.#invite(names, names.length - 1);
     for (const { name } of scene.cluster.nodes.slice(0, scene.plan.onMembers ?? 0)) this.#invite([name], 1);
     const hasJobs = scene.cluster.plan.workloads === undefined;
-    scene.repeat("placing", hasJobs ? 0.4 : 0, () => this.#place(`plain${this.#draw.below(simHosts)}`, this.#draw.chance(0.1)));
+    scene.repeat("placing", hasJobs ? 0.4 : 0, () => this.#place(`plain${this.#draw.below(hostCount)}`, this.#draw.chance(0.1)));
     scene.repeat("moving", hasJobs ? 1 : 0, () => this.#moveSingletons());
     scene.repeat("draining", scene.plan.drainsPerS, () => this.#drain());
-    scene.repeat("removing", removalsPerS * simHosts, () => this.#remove());
+    scene.repeat("removing", removalsPerS * hostCount, () => this.#remove());
     scene.repeat("progress", 0.5, () => this.#draw.pick(this.#hosts).jobs.advance());
   }
 

@@ -20,7 +20,7 @@ export class Scene {
     return this.cluster.history.restores.world;
   }
 
-  /** The agent rows of simulated hosts ("boxes"). The agents of installed bare machines are left out: they have their own rules. */
+  /** The agent rows of simulated hosts. The agents of installed bare machines are left out: they have their own rules. */
   get agentRows() {
     return [...this.rows.all(agents)].filter(({ id }) => !isInstalled(id));
   }
