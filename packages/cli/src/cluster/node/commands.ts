@@ -117,12 +117,14 @@ export const nodeCommands: readonly CommandSpec[] = [
       "Virtual machines migrate live if they can. Other instances with a volume on the node stop, and wait for it.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
+      { line: "aether node drain n2 --dry-run", about: "what would move, and what would stop" },
       { line: "aether node drain n2 --deadline 30m", about: "do not wait longer for a job" },
       { line: "aether node drain n2 --reason 'disk swap' --detach", about: "do not wait" },
     ],
     args: [nodeArgument],
     flags: [
       deadline("then stop whatever still runs on it"),
+      { name: "dry-run", kind: "switch", about: "say what would happen to its instances; change nothing" },
       reason,
       detach,
       timeout("how long to follow without progress (60s)"),

@@ -3,11 +3,13 @@ import { connect } from "../../base/context/connection.ts";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import { askDuty, followNode } from "../../base/members/row.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
+import { planDrain, warnOfStops } from "../../base/placement/drain-plan.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 
 const followMs = 60_000;
@@ -16,6 +18,19 @@ const followMs = 60_000;
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
+  if (call.switched("dry-run")) {
+    const steps = await planDrain(connection.api, [name]);
+    connection.close();
+    const lines = steps.map(({ instance, text }) => printable(`${instance} ${text}`));
+    printResult(
+      call,
+      shell,
+      { name, steps },
+      [...lines, `nothing was changed; to drain it: aether node drain ${name}`].join("\n"),
+    );
+    return exit.done;
+  }
+  shell.err(await warnOfStops(connection.api, [name]));
   const progress = follow(shell);
   const detached = call.switched("detach");
   const evacuation = new Evacuation(connection.api, name, progress.tell);

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import { clientOf, once } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
+import { warnOfStops } from "../../base/placement/drain-plan.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -34,6 +35,7 @@ export const run: Run = (call, shell) => {
       nodes.length > 5 ? counted(nodes.length, "node") : nodes,
       pool === undefined ? [] : `all of pool ${pool}`,
     ].flat();
+    shell.err(await warnOfStops(api, nodes, pool));
     await confirm(shell, printable(`this drains and reboots ${what.join(", ")}, ${atOnce} at a time`), call.switched("yes"));
     const id = randomBytes(4).toString("hex");
     const { answer } = await clientOf(api).reboots.request(id, once({ body: { ...options, nodes } }));

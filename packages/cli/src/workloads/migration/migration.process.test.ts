@@ -101,6 +101,8 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a running machine", { timeout: 50
 
   it("leaves a node that is drained without a restart", async () => {
     const { node } = await settle();
+    expect(await guest.aether("node", "drain", node, "--dry-run")).toContain("db.0 migrates live");
+    expect(await operator.json("node", "show", node)).toMatchObject({ duty: "on-duty" });
     await guest.aether("node", "drain", node);
     expect((await settle()).node).not.toBe(node);
     await guest.expectAllWrites();

@@ -1,0 +1,41 @@
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { expect, it } from "vitest";
+import type { Api } from "../context/api.ts";
+import { planDrain, warnOfStops } from "./drain-plan.ts";
+
+const firecracker = "only machines under QEMU migrate";
+const local = { volumes: [{ id: "db.0.data", node: "n1", driver: "folder" }] };
+
+/** It answers for the node and for the workload alike. */
+function clusterWith(more: object, migration?: object): Api {
+  const instance = { name: "db.0", workload: "db", node: "n1", state: "running" };
+  const instances = [
+    { ...instance, ...(migration && { migration: { blocker: null, holdsUpDrain: false, ...migration } }) },
+    { ...instance, name: "db.1", node: "n2" },
+    { ...instance, name: "db.2", state: "failed" },
+  ];
+  const workload = { name: "db", kind: "vm", type: "service", spec: specOf(), volumes: [], instances, ...more };
+  return { call: async () => workload as unknown as WorkloadShown } as unknown as Api;
+}
+
+it.each<[string, string, object, object?]>([
+  ["move", "moves to another node", { kind: "process" }],
+  ["stop", "stops until n1 is back on duty", { kind: "process", ...local }],
+  ["finish", "runs to its end", { type: "job" }, { blocker: "it is a job" }],
+  ["migrate", "migrates live; if that fails, the drain waits", {}, { holdsUpDrain: true }],
+  ["migrate", "migrates live; if that fails, it stops until n1 is back on duty", local, {}],
+  ["wait", "runs on, and the drain waits: it has snapshots", {}, { blocker: "it has snapshots", holdsUpDrain: true }],
+  ["stop", 'stops, and boots on another node, since on_drain is "stop"', { spec: { ...specOf(), onDrain: "stop" } }, {}],
+  ["stop", "stops, and boots on another node, since it cannot migrate: the members are older than 0.6.0", {}],
+])("a drain's plan says %s: %s", async (action, text, workload, migration) => {
+  expect(await planDrain(clusterWith(workload, migration), ["n1"])).toMatchObject([{ instance: "db.0", action, text }]);
+});
+
+it("a drain warns of the machines that it will switch off, and of nothing else", async () => {
+  expect(await warnOfStops(clusterWith({}, { blocker: firecracker, rootDisk: "lost" }), ["n1"])).toBe(
+    `warning: the machine db.0 stops, and boots on another node, since it cannot migrate: ${firecracker}; its root disk is lost\n`,
+  );
+  expect(await warnOfStops(clusterWith({}, {}), ["n1"])).toBe("");
+  expect(await warnOfStops(clusterWith({ kind: "process", ...local }), ["n1"])).toBe("");
+});
