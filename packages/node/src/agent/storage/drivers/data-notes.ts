@@ -37,12 +37,13 @@ export class DataNotes {
   }
 
   add = (key: Key, value: string): Promise<void> => this.#files.create(this.fileOf(key, value));
+  remove = (key: Key, value: string): Promise<void> => this.#files.remove(this.fileOf(key, value));
 
   /** Null removes the note. One that is right already needs no room on the disk. */
   async set(key: Key, value: string | null): Promise<void> {
     const values = await this.values(key);
     if (value !== null && !values.includes(value)) await this.add(key, value);
-    for (const old of values) if (old !== value) await this.#files.remove(this.fileOf(key, old));
+    for (const old of values) if (old !== value) await this.remove(key, old);
   }
 
   fileOf = (key: Key, value: string): string => join(this.#folder, `${key}=${value}`);

@@ -93,6 +93,16 @@ describe.skipIf(!hasRsync)("a volume's copy (needs rsync)", { timeout: 120_000 }
     await expect(played.verify("target")).rejects.toThrow("has changed without a write");
   });
 
+  it("stays closed when the source of an earlier migration comes back late", async () => {
+    const { played } = await play("tree");
+    await played.copier.setClosed(played.move, true);
+    for (const isClosed of [true, false]) {
+      await played.copier.setClosed({ ...played.move, id: "0000dead" }, isClosed);
+      expect(await played.copier.isClosed({ ...played.move, id: "0000dead" })).toBe(isClosed);
+      expect(await played.copier.isClosed(played.move)).toBe(true);
+    }
+  });
+
   it("never overwrites or deletes data that the target had", async () => {
     const { played, fileOf } = await play("tree");
     writeFileSync(await fileOf("target"), "precious");

@@ -85,8 +85,7 @@ export class NodeCopier implements Copier {
   }
 
   async setClosed(move: Move, isClosed: boolean): Promise<void> {
-    for (const site of await this.#sites(move, "source"))
-      if (isClosed || (await site.has("closed"))) await site.notes.set("closed", isClosed ? move.id : null);
+    for (const site of await this.#sites(move, "source")) await site.setClosed(isClosed);
   }
 
   isClosed = async (move: Move): Promise<boolean> => (await (await this.#sites(move, "source"))[0]?.has("closed")) === true;

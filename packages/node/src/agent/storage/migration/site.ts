@@ -55,6 +55,15 @@ export class Site {
   has = async (note: "closed" | "filling" | "complete"): Promise<boolean> =>
     (await this.notes.values(note)).includes(this.#migration);
 
+  /** Other migrations' notes stay unless they are void: a source that was lost may act late, on shared data that a later one has closed. */
+  async setClosed(isClosed: boolean): Promise<void> {
+    const reopened = volumesInView.get(this.#s.view(), this.volume.id)?.reopened ?? [];
+    const notes = await this.notes.values("closed");
+    if (isClosed && !notes.includes(this.#migration)) await this.notes.add("closed", this.#migration);
+    for (const each of notes)
+      if (each === this.#migration ? !isClosed : reopened.includes(each)) await this.notes.remove("closed", each);
+  }
+
   async content(): Promise<Content> {
     if (!(await this.#at.disks.has(this.volume.id))) throw noData(this.volume.id);
     return this.#contentOf(await this.#at.disks.attachReader(this.volume.id));
@@ -124,7 +133,7 @@ export class Site {
     if (!(await this.has(this.#role === "source" ? "closed" : "filling"))) return;
     const order = volumesInView.get(this.#s.view(), id);
     const bound = (order?.holders?.primary ?? node) === node ? order : undefined;
-    if (bound !== undefined && isSamePlace(bound, this.#storage)) return this.notes.set("closed", null);
+    if (bound !== undefined && isSamePlace(bound, this.#storage)) return this.setClosed(false);
     await disks.delete(id);
     if (bound === undefined || isShared(bound.driver)) await forgetPromotion(dataDir, id);
     if (bound === undefined || (await locateVolume(this.#s, id, bound)).place !== place) await files.remove(markFolder(place));

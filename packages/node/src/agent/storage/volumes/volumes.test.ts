@@ -88,6 +88,9 @@ it("data that a migration has closed takes a writer only after an abort", async 
   // A third node does not see the migration.
   await expect(start(1, 3, { "volume/web.0.data": { reopened: ["0000bbbb"] } })).rejects.toThrow("may be stale");
   await start(1, 3, { "volume/web.0.data": { reopened: ["0000aaaa"] } });
+  writeFileSync(join(root, "web.0.data@migration-shared/closed=0000bbbb"), "");
+  for (const reopened of [["0000aaaa"], ["0000bbbb"]])
+    await expect(start(1, 4, { "volume/web.0.data": { reopened } })).rejects.toThrow("may be stale");
 });
 
 it("a bare mount point gets no data, and confirms no deletion", async () => {

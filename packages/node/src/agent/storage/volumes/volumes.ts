@@ -136,13 +136,12 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
 
 /** Refuses data that a migration has closed, or has not committed. A committed copy is adopted before anything writes to it. */
 async function passMigration({ view, dataDir }: VolumeSources, id: string, notes: DataNotes, storage: Storage): Promise<void> {
-  const [[closed], [filling]] = await Promise.all([notes.values("closed"), notes.values("filling")]);
+  const [closings, [filling]] = await Promise.all([notes.values("closed"), notes.values("filling")]);
   const order = volumesInView.get(view(), id);
-  if (
-    closed !== undefined &&
-    volumeMigrationsInView.get(view(), closed)?.phase !== "aborted" &&
-    !order?.reopened?.includes(closed)
-  )
+  const closed = closings.find(
+    (each) => volumeMigrationsInView.get(view(), each)?.phase !== "aborted" && !order?.reopened?.includes(each),
+  );
+  if (closed !== undefined)
     throw new Error(
       `migration ${closed} has copied the volume ${id} away, and this data may be stale; to use it, delete ${notes.fileOf("closed", closed)}`,
     );
