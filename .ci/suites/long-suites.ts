@@ -21,6 +21,7 @@ export const longSuites: readonly Suite[] = [
       "packages/node/src/agent/maintenance/system-transfer",
       "packages/node/src/host/boot",
       "packages/cli/src/metal/image",
+      "packages/cli/src/base/tools",
       "packages/cli/src/maintenance/rollout/testing",
       "docs/start/break-a-release.md",
     ],

@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { hashFile } from "@aether/node/internal/cluster/upgrade/archive";
+import { hashFile } from "@aether/node/internal/host/hash-file";
 import { makeBundle } from "./bundle.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { unreadable } from "../terminal/text-file.ts";

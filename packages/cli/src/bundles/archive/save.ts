@@ -14,7 +14,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { signWithKey } from "../../identity/signing/ssh-keygen.ts";
-import { cacheFolder } from "../../metal/image/cache.ts";
+import { cacheFolder } from "../../base/tools/cache.ts";
 
 export interface Saved extends Pick<RoleIndex, "role" | "version" | "sequence"> {
   readonly file: string;

@@ -10,12 +10,12 @@ import { open, type OpenAnswer } from "@aether/cloud/internal/http/outbound";
 import { ifMissing, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { indexLimits } from "@aether/core/internal/bundles/format/parse-index";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { hashFile } from "@aether/node/internal/cluster/upgrade/archive";
+import { hashFile } from "@aether/node/internal/host/hash-file";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { alone } from "../../metal/image/cache.ts";
+import { alone } from "../../base/tools/cache.ts";
 import type { Download, RequestHeaders } from "../gather/gatherer.ts";
 
 export interface Downloader {

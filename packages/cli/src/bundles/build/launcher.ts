@@ -8,7 +8,7 @@ import { bundleFiles, releaseOf } from "../../base/bundle/bundle-files.ts";
 import { ownBundleParts } from "../../base/bundle/bundle.ts";
 import { commandFiles } from "../../base/bundle/command-files.ts";
 import { writeTarball } from "../../base/bundle/tarball.ts";
-import { cached } from "../../metal/image/cache.ts";
+import { cached } from "../../base/tools/cache.ts";
 
 export interface Launcher {
   readonly path: string;

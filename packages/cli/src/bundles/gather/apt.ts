@@ -5,9 +5,9 @@ import { join } from "node:path";
 import type { WantedDeb } from "@aether/core/internal/bundles/spec/apt";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { usage } from "../../base/terminal/failure.ts";
-import { alone } from "../../metal/image/cache.ts";
+import { alone } from "../../base/tools/cache.ts";
 import { isolatingOptions, withoutHooks } from "../../metal/image/debian.ts";
-import { runProgram } from "../../metal/image/programs.ts";
+import { runProgram } from "../../base/tools/programs.ts";
 
 export interface Archive {
   readonly url: string;

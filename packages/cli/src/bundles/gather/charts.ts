@@ -8,7 +8,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { dependenciesIn, listCharts, readValues } from "./chart-images.ts";
 import type { GatherContext, Gatherer } from "./gatherer.ts";
 import { fetchGitTree } from "./git-tree.ts";
-import { runProgram } from "./run-program.ts";
+import { runProgram } from "../../base/tools/programs.ts";
 import { readTree, subtree, type Tree } from "./tree.ts";
 
 interface ChartTree {
@@ -89,7 +89,7 @@ async function pullChart(repository: string, name: string, range: string, contex
       env: context.env,
       cwd,
     };
-    await runProgram("helm", ["pull", `--version=${version}`, ...from], purpose);
+    await runProgram(["helm", "pull", `--version=${version}`, ...from], purpose);
     const [file = ""] = await readdir(cwd);
     const bytes = await readFile(join(cwd, file));
     const digest = `sha256:${hash("sha256", bytes)}`;

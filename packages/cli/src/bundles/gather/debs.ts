@@ -6,7 +6,7 @@ import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { requirePrograms, runProgram } from "../../metal/image/programs.ts";
+import { requirePrograms, runProgram } from "../../base/tools/programs.ts";
 import { fieldOf, resolveDebs, type Archive } from "./apt.ts";
 import type { GatherContext } from "./gatherer.ts";
 

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { GatherContext } from "./gatherer.ts";
-import { runProgram } from "./run-program.ts";
+import { runProgram } from "../../base/tools/programs.ts";
 import { readTree, type Tree } from "./tree.ts";
 
 interface GitSource {
@@ -27,7 +27,7 @@ export async function fetchGitTree(source: GitSource, context: GatherContext): P
   const { repo, ref = "HEAD", recurse_submodules: hasSubmodules = false } = source;
   const remote = (): string => (/^[^/]+:/.test(repo) ? repo : context.locate(repo));
   const git = (cwd: string, ...words: string[]): Promise<string> =>
-    runProgram("git", [...neutral.flatMap((setting) => ["-c", setting]), ...words], {
+    runProgram(["git", ...neutral.flatMap((setting) => ["-c", setting]), ...words], {
       what: `fetch ${repo}`,
       hint: "check the URL, and that git can read it without asking for a password",
       // Inside a git hook, GIT_DIR and its like would turn these commands on the user's own repository.

@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { GatherContext, Gatherer } from "./gatherer.ts";
-import { runProgram } from "./run-program.ts";
+import { runProgram } from "../../base/tools/programs.ts";
 
 /** The Python of each release, and the minor version of its glibc 2. */
 const releases: Readonly<Record<string, readonly [python: string, glibc: number]>> = {
@@ -75,7 +75,7 @@ async function resolveWheels(
     ...(index === undefined ? [] : [`--index-url=${index}`]),
   ];
   const hint = `each requirement needs a wheel for Python ${python} on ${machine}, and this computer needs pip 23 or later`;
-  const pipReport = await runProgram("python3", [...words, "--", ...requirements], {
+  const pipReport = await runProgram(["python3", ...words, "--", ...requirements], {
     what: "resolve the wheels",
     hint,
     env,

@@ -13,7 +13,8 @@ import { signedDigest } from "@aether/core/internal/metal/install-protocol/calls
 import { isFlakeLocked, lockedFlakeHint } from "@aether/core/internal/metal/objects/flake";
 import type { InstallProfile } from "@aether/core/internal/metal/objects/objects";
 import { manifestBytesOf } from "@aether/core/internal/metal/system-artifact/manifest";
-import { bundleBytesMax, hashFile, unpack } from "@aether/node/internal/cluster/upgrade/archive";
+import { bundleBytesMax, unpack } from "@aether/node/internal/cluster/upgrade/archive";
+import { hashFile } from "@aether/node/internal/host/hash-file";
 import { readReleaseSubject, releaseSubject } from "@aether/node/internal/cluster/upgrade/release-trust";
 import { bundleFiles, releaseOf } from "../../base/bundle/bundle-files.ts";
 import { ownBundleParts } from "../../base/bundle/bundle.ts";

@@ -4,7 +4,8 @@ import { pipeline } from "node:stream/promises";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { open } from "@aether/cloud/internal/http/outbound";
 import { parseBundleUrl } from "@aether/node/internal/cluster/enrollment/start-script";
-import { bundleBytesMax, hashFile } from "@aether/node/internal/cluster/upgrade/archive";
+import { bundleBytesMax } from "@aether/node/internal/cluster/upgrade/archive";
+import { hashFile } from "@aether/node/internal/host/hash-file";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 

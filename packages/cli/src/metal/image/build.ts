@@ -15,7 +15,7 @@ import { baseInitramfs, imageNeeds, writeImage, type ImageFormat } from "./gener
 import { nixInitramfs } from "./nix.ts";
 import { givenAddresses, installerNetwork, integerIn, partOptions } from "./options.ts";
 import { fetchParts } from "./parts.ts";
-import { requirePrograms } from "./programs.ts";
+import { requirePrograms } from "../../base/tools/programs.ts";
 import { steps } from "./steps.ts";
 import { createToken, memberAddresses, requireImageTokens, withImages } from "./tokens.ts";
 

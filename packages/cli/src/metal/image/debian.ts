@@ -6,8 +6,8 @@ import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { unreadable } from "../../base/terminal/text-file.ts";
-import { alone, cached } from "./cache.ts";
-import { runProgram, type Needs } from "./programs.ts";
+import { alone, cached } from "../../base/tools/cache.ts";
+import { runProgram, type Needs } from "../../base/tools/programs.ts";
 
 export const suite = "bookworm";
 const keyring = "/usr/share/keyrings/debian-archive-keyring.gpg";

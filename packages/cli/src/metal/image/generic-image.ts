@@ -4,12 +4,12 @@ import { chmod, mkdtemp, readFile, rename, rm, stat, truncate, writeFile } from 
 import { dirname, join } from "node:path";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { cached } from "./cache.ts";
+import { cached } from "../../base/tools/cache.ts";
 import { debianNeeds } from "./debian.ts";
 import { installerInit } from "./init-scripts.ts";
 import { packInitramfs } from "./initramfs.ts";
 import { agentUnit, type Parts } from "./parts.ts";
-import { runProgram, type Needs } from "./programs.ts";
+import { runProgram, type Needs } from "../../base/tools/programs.ts";
 import { makeUki } from "./uki.ts";
 
 export interface ImageNetwork {

@@ -15,10 +15,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { afterAll, describe, expect, it } from "vitest";
-import { cached, cacheFolder } from "./cache.ts";
+import { cached, cacheFolder } from "../../base/tools/cache.ts";
 import { sourcesFrom } from "./debian.ts";
 import { packInitramfs } from "./initramfs.ts";
-import { requirePrograms, runProgram } from "./programs.ts";
+import { requirePrograms, runProgram } from "../../base/tools/programs.ts";
 import { withoutSymbols } from "./tools.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-image-"));

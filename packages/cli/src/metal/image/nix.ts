@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { nixRootFolder } from "@aether/node/internal/installer/systems/nix-root";
-import { cached } from "./cache.ts";
+import { cached } from "../../base/tools/cache.ts";
 import { openDebian, type DebianOptions } from "./debian.ts";
 import { packInitramfs, type Entries } from "./initramfs.ts";
 import { Tools } from "./tools.ts";

@@ -4,7 +4,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { cacheFolder } from "./cache.ts";
+import { cacheFolder } from "../../base/tools/cache.ts";
 import { bondModes } from "./commands.ts";
 import type { DebianOptions } from "./debian.ts";
 import type { ImageNetwork } from "./generic-image.ts";

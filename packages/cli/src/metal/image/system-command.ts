@@ -10,7 +10,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { partOptions, wrongFlag } from "./options.ts";
 import { listOwnFiles, type OwnFile } from "./own-files.ts";
 import { fetchParts, type PartOptions } from "./parts.ts";
-import { requirePrograms } from "./programs.ts";
+import { requirePrograms } from "../../base/tools/programs.ts";
 import { steps, type Step } from "./steps.ts";
 import { buildSystem, systemNeeds } from "./system.ts";
 import { requireImageTokens, withImages } from "./tokens.ts";

@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Debian } from "./debian.ts";
 import type { Entries, Entry } from "./initramfs.ts";
-import { runProgram } from "./programs.ts";
+import { runProgram } from "../../base/tools/programs.ts";
 
 const installerPackages = [
   "busybox-static",

@@ -7,12 +7,12 @@ import { readScreen } from "@aether/node/internal/agent/maintenance/rollout/cons
 import { wayBackParameters } from "@aether/node/internal/agent/maintenance/rollout/nixos/trial-entry";
 import { installedGeneration, parametersText } from "@aether/node/internal/host/boot/generations";
 import { labObstacle } from "../lab/testing/tutorial.ts";
-import { cacheFolder } from "./cache.ts";
+import { cacheFolder } from "../../base/tools/cache.ts";
 import { openDebian } from "./debian.ts";
 import { packInitramfs, type Entries } from "./initramfs.ts";
 import { prologue } from "./init-scripts.ts";
 import { Kernel } from "./kernel.ts";
-import { runProgram } from "./programs.ts";
+import { runProgram } from "../../base/tools/programs.ts";
 import { systemInit } from "./system-init.ts";
 import { Tools } from "./tools.ts";
 

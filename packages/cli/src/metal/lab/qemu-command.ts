@@ -1,7 +1,7 @@
 /** QEMU's command lines for the lab. Each NIC reaches the lab's switch over a socket that is passed as a file descriptor, from 3 on. */
 import { availableParallelism } from "node:os";
 import { bareOptions, qemu } from "@aether/node/internal/agent/workloads/runtime/vm/qemu-command";
-import type { Needs } from "../image/programs.ts";
+import type { Needs } from "../../base/tools/programs.ts";
 import { labNetwork, type Box, type Lab } from "./lab-file.ts";
 
 export const firmware = { code: "/usr/share/OVMF/OVMF_CODE_4M.fd", variables: "/usr/share/OVMF/OVMF_VARS_4M.fd" };

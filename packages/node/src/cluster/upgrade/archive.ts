@@ -9,19 +9,12 @@ import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
+import { readIntoHash } from "../../host/hash-file.ts";
 import { runToEnd } from "../../host/run-to-end.ts";
 
 /** Ten times the size of a usual bundle. */
 export const bundleBytesMax = 512 * 1024 * 1024;
 const programMs = 300_000;
-
-export const hashFile = async (file: string): Promise<string> => (await readInto(file)).digest("hex");
-
-async function readInto(file: string, pieceBytes = 1 << 20): Promise<Hash> {
-  const digest = createHash("sha256");
-  for await (const chunk of createReadStream(file, { highWaterMark: pieceBytes })) digest.update(chunk as Buffer);
-  return digest;
-}
 
 /** Unpacks into a new folder and says which release it is. Rejects with the reason when it is no whole bundle. Runs nothing of it. */
 export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Promise<AetherRelease> {
@@ -59,7 +52,7 @@ export const buildOf = (daemon: Uint8Array, node: string): string => finishBuild
 
 /** The same, without holding the file in memory. */
 export const buildOfFile = async (daemon: string, node: string): Promise<string> =>
-  finishBuild(await readInto(daemon, 1 << 16), node);
+  finishBuild(await readIntoHash(daemon, 1 << 16), node);
 
 const finishBuild = (daemon: Hash, node: string): string => daemon.update(node).digest("hex").slice(0, 12);
 

@@ -9,7 +9,7 @@ import type { MemberRelease, AetherRelease } from "@aether/core/internal/cluster
 import { checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
 import type { Log } from "../../base/process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
-import { hashFile } from "./archive.ts";
+import { hashFile } from "../../host/hash-file.ts";
 import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./folder.ts";
 import { ownProgram } from "./program.ts";
 import type { AdmitRelease } from "./release-trust.ts";

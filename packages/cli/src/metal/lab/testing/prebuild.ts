@@ -1,4 +1,4 @@
-import { cacheFolder } from "../../image/cache.ts";
+import { cacheFolder } from "../../../base/tools/cache.ts";
 import { openDebian } from "../../image/debian.ts";
 import { Kernel } from "../../image/kernel.ts";
 import { debianRoot } from "../../image/system.ts";

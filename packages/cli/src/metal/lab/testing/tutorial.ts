@@ -4,9 +4,9 @@ import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync }
 import { dirname, join } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { HistoryAnswer } from "../../../base/context/api.ts";
-import { cacheFolder } from "../../image/cache.ts";
+import { cacheFolder } from "../../../base/tools/cache.ts";
 import { imageNeeds } from "../../image/generic-image.ts";
-import { requirePrograms } from "../../image/programs.ts";
+import { requirePrograms } from "../../../base/tools/programs.ts";
 import { systemNeeds } from "../../image/system.ts";
 import { counted } from "../../../base/terminal/counted.ts";
 import type { Failure } from "../../../base/terminal/failure.ts";

@@ -1,12 +1,12 @@
-/** Parts of images that take long to make. None holds a secret. */
+/** Parts of images and role bundles that take long to make. None holds a secret. */
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat, utimes } from "node:fs/promises";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { isLock, takeLock } from "@aether/cloud/internal/local/lock";
-import { exit, Failure } from "../../base/terminal/failure.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
+import { exit, Failure } from "../terminal/failure.ts";
+import type { Shell } from "../terminal/shell.ts";
 
 const keptOfKind = 3;
 const lockWaitMs = 1_800_000;
