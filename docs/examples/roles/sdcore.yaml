@@ -32,8 +32,11 @@ helm_charts:
 
 images:
   auto_extract: true
-  # Its manifest is of a form that registries no longer serve.
-  exclude: [quay.io/stackanetes/kubernetes-entrypoint:v0.3.1]
+  exclude:
+    # Its manifest is of a form that registries no longer serve.
+    - quay.io/stackanetes/kubernetes-entrypoint:v0.3.1
+    # Optional parts of the charts of Kafka and MongoDB. Their publisher has moved its images to bitnamilegacy.
+    - docker.io/bitnami/*
 
 aether:
   mode: agent

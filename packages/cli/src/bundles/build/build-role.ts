@@ -11,6 +11,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { formatSbom, sbomName } from "../archive/sbom.ts";
 import { archiveName, inScratch, saveBundle, type Saved } from "../archive/save.ts";
 import { StagedBlobs } from "../archive/staged-blobs.ts";
+import { withBundle } from "../archive/with-bundle.ts";
 import { gatherComponents } from "./gather-components.ts";
 import type { Launcher } from "./launcher.ts";
 import { Lock, shortenList, type LockMode } from "./lock.ts";
@@ -87,7 +88,10 @@ async function buildRole(role: SpecFile, options: BuildOptions, buildInner: (pat
     };
     const file = join(options.to, archiveName(role.name, version));
     report(`writing ${file}`);
+    const replaced = await withBundle(file, ({ id }) => id).catch(() => undefined);
     const saved = await saveBundle(file, index, options.sign, blobs);
+    if (saved.id !== (replaced ?? saved.id))
+      options.warn(`${file} had other content, and hosts that have it refuse this one; if any has, raise bundle_version`);
     if (changes?.length === 0) return saved;
     await writeAtomically(lock.path, text);
     options.warn([`wrote ${lock.path}${changes === null ? "" : ":"}`, ...shortenList(changes ?? [], 8)].join("\n  "));

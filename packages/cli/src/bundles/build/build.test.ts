@@ -5,9 +5,12 @@ import { join } from "node:path";
 import type { Fields } from "@aether/core/internal/bundles/format/shape";
 import { specSections } from "@aether/core/internal/bundles/spec/sections";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
-import { writeToFolder } from "@aether/node/internal/host/role-bundle/write";
+import { signedBundle } from "@aether/node/internal/agent/bundles/testing/fake-root";
+import { writeArchive, writeToFolder } from "@aether/node/internal/host/role-bundle/write";
 import { describe, expect, it } from "vitest";
 import { withBundle } from "../archive/with-bundle.ts";
+import { findOwnMirrors } from "../gather/debs.ts";
+import { Lock } from "./lock.ts";
 import { readSpecFiles } from "./spec-file.ts";
 import { readComponent, specHead, Workshop } from "./testing/workshop.ts";
 
@@ -61,6 +64,59 @@ describe("a build", () => {
     expect(readdirSync(shop.folder).filter((name) => name.endsWith(".role"))).toEqual(["a-1.0.role", "b-1.0.role"]);
     shop.write({ "b.yml": `${specHead()}role: a` });
     await expect(shop.build("")).rejects.toThrow("would both be a-1.0.role");
+  });
+
+  it("tells with the other errors which files are missing, and which sections do not go together", async () => {
+    const sections = "deb: []\nfiles: [{path: /a, source: gone}]\ndepot: {bundles: [none.yaml]}\nimages: {auto_extract: true}\n";
+    const { err } = await new Workshop({ "a.yaml": specHead() + sections }).aether("bundle build --spec ./a.yaml --dry-run");
+    expect([...err.matchAll(/a\.yaml:(\d):\d+: (\S+ \w+ \w+)/g)].map(([, line, words]) => `${line} ${words}`)).toEqual([
+      "4 deb is not",
+      "5 files[0].source names gone",
+      "6 depot needs a",
+      "6 depot.bundles[0] names none",
+      "7 images has neither",
+      "7 images.auto_extract has no",
+    ]);
+  });
+
+  it("warns when it replaces a bundle of the same version with other content", async () => {
+    const [shop, warnings] = [new Workshop(site), [] as string[]];
+    const build = () =>
+      shop.build("gnb.yaml", { warn: (text) => void (text.includes("raise bundle_version") && warnings.push(text)) });
+    for (const _ of [1, 2]) await build();
+    expect(warnings).toEqual([]);
+    shop.write({ "site/run": "other" });
+    await build();
+    expect(warnings).toHaveLength(1);
+  });
+
+  it("reads its own lock again, however long the name of a pin is", async () => {
+    const [shop, name] = [new Workshop(), `wheels ${"package ".repeat(200)}`];
+    const first = await Lock.read(shop.path("a.lock"), "reuse");
+    await first.pin(name, () => Promise.resolve(["pinned"]));
+    shop.write({ "a.lock": first.finish().text });
+    expect(await (await Lock.read(shop.path("a.lock"), "locked")).pin(name, () => Promise.resolve([]))).toEqual(["pinned"]);
+  });
+
+  it("refuses a role for its depot that the cluster would not take", async () => {
+    const shop = new Workshop({ "site.yaml": `${specHead()}aether: {mode: management}\ndepot: {bundles: [gnb.role]}` });
+    const files = Object.fromEntries(Array.from({ length: 800 }, (_, at) => [`${"long/".repeat(200)}${at}`, ""]));
+    await writeArchive(shop.path("gnb.role"), signedBundle({ components: [{ kind: "charts", settings: {}, files }] }));
+    await expect(shop.build("site.yaml")).rejects.toThrow("an index of more than 800 KiB");
+  });
+
+  it("finds the mirrors of this computer, also in the lists of Debian's cloud images", async () => {
+    const shop = new Workshop({
+      "main.list": "https://a.example/debian\tpriority:1\n",
+      "security.list": "https://b.example/debian-security\n",
+    });
+    const uris = ["main", "security"].map((name) => `mirror+file:${shop.path(name)}.list/`).join("\n");
+    expect(await findOwnMirrors(uris)).toEqual({
+      mirror: "https://a.example/debian",
+      security: "https://b.example/debian-security",
+    });
+    expect(await findOwnMirrors("http://a.example/debian/\n")).toMatchObject({ security: "http://a.example/debian-security" });
+    await expect(findOwnMirrors("http://a.example/ubuntu/\n")).rejects.toThrow("names no mirror");
   });
 
   it("refuses files that no host could take", async () => {

@@ -6,7 +6,8 @@ import { keyFlag, toFlag } from "../archive/commands.ts";
 export const buildCommand: CommandSpec = {
   path: ["bundle", "build"],
   summary: "Make a role bundle: one file with all that a role needs",
-  about: "NAME.lock beside NAME.yaml pins every input. With it, each build gives the\nsame bytes.",
+  about:
+    "NAME.lock beside NAME.yaml pins every input. With it, each build gives the\nsame bytes. Downloads are kept in ~/.cache/aether/role-bundles, which you may\ndelete between builds.",
   examples: [
     { line: "aether bundle build --spec gnb.yaml --key ~/.ssh/id_ed25519", about: "" },
     { line: "aether bundle build --spec roles --to dist --locked", about: "all of a folder" },
@@ -19,7 +20,7 @@ export const buildCommand: CommandSpec = {
     keyFlag,
     { name: "locked", kind: "switch", about: "fail, with exit code 4, if an input differs from the lock" },
     { name: "update", kind: "switch", about: "resolve every input again" },
-    { name: "dry-run", kind: "switch", about: "only check the spec" },
+    { name: "dry-run", kind: "switch", about: "only check the spec, and that the files it names are there" },
   ],
   outputs: tableAndJson,
   load: () => import("./build.ts"),

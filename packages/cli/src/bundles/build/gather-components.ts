@@ -1,7 +1,6 @@
 /** Runs the gatherers of one role, each with a context of its own. */
-import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { join } from "node:path";
 import {
   componentKinds,
   type BundleFile,
@@ -13,7 +12,6 @@ import { digestOf } from "@aether/core/internal/identity/signature/subject";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { homePath } from "../../base/terminal/text-file.ts";
 import type { StagedBlobs } from "../archive/staged-blobs.ts";
 import { addOnrampAccounts } from "../gather/aether-ops.ts";
 import { gatherDebs } from "../gather/debs.ts";
@@ -23,7 +21,7 @@ import { gatherers } from "../gather/gatherers.ts";
 import { mergeTemplates } from "../gather/templates.ts";
 import { download } from "./download.ts";
 import type { Lock } from "./lock.ts";
-import type { SpecFile } from "./spec-file.ts";
+import { locate, type SpecFile } from "./spec-file.ts";
 
 export interface Gathering extends Pick<
   GatherContext,
@@ -89,15 +87,4 @@ function pinning({ lock, ...downloader }: Gathering): Pick<GatherContext, "pin" 
       return (await download({ ...request, digest }, downloader)).path;
     },
   };
-}
-
-/** Beside the spec; or else from the working folder, which is where aether-ops-bootstrap looks for templates and binaries. */
-function locate(written: string, specPath: string): string {
-  const places = [...new Set([resolve(dirname(specPath), homePath(written)), resolve(homePath(written))])];
-  const found = places.find((place) => existsSync(place));
-  if (found !== undefined) return found;
-  throw usage(
-    printable(`${specPath} names ${written}, and there is no ${places.join(" or ")}`),
-    "a path starts at the spec's folder",
-  );
 }

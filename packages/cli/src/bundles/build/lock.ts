@@ -2,7 +2,7 @@
  * The lock beside a spec. `pins` answer what could have another answer tomorrow, and later builds reuse them. `contents` are the digests
  * of all that went into the bundle, so that no input can change unnoticed, also one that has no pin.
  */
-import { dictionary, digest, line, list, parseShape, record, whole } from "@aether/core/internal/bundles/format/shape";
+import { content, dictionary, digest, list, parseShape, record, whole } from "@aether/core/internal/bundles/format/shape";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -13,10 +13,11 @@ import { readTextIfThere } from "../../base/terminal/text-file.ts";
 export type LockMode = "reuse" | "locked" | "update";
 
 const entriesMax = 100_000;
+/** A name is of any length: that of the wheels has all requirements. */
 const lockShape = record({
   format: whole(1, 1),
-  pins: dictionary(line, list(line, { most: entriesMax }), entriesMax),
-  contents: dictionary(line, digest, entriesMax),
+  pins: dictionary(content, list(content, { most: entriesMax }), entriesMax),
+  contents: dictionary(content, digest, entriesMax),
 });
 
 interface Locked {

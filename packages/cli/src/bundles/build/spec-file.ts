@@ -1,6 +1,7 @@
 /** Finds and reads specs. Every error of every file is told before anything is built. */
+import { existsSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
-import { join, parse, resolve } from "node:path";
+import { dirname, join, parse, resolve } from "node:path";
 import { readSpec, type Role } from "@aether/core/internal/bundles/spec/read-spec";
 import { counted } from "../../base/terminal/counted.ts";
 import { usage } from "../../base/terminal/failure.ts";
@@ -18,7 +19,8 @@ const hint = "the keys are in docs/reference/role-bundle-spec.md, and examples i
 export async function readSpecFiles(given: string): Promise<readonly SpecFile[]> {
   const [specs, lines] = [[] as SpecFile[], [] as string[]];
   for (const path of await listSpecs(homePath(given))) {
-    const read = readSpec(await readLines(path, { what: "the spec", hint }), parse(path).name);
+    const hasPath = (written: string): boolean => placesOf(written, path).some((place) => existsSync(place));
+    const read = readSpec(await readLines(path, { what: "the spec", hint }), parse(path).name, hasPath);
     if ("errors" in read)
       lines.push(
         ...read.errors.map((one) => `${path}:${one.line}:${one.column}: ${one.message}${one.hint ? `; ${one.hint}` : ""}`),
@@ -36,4 +38,19 @@ async function listSpecs(path: string): Promise<readonly string[]> {
   const names = (await readdir(path)).filter((name) => /^[^.].*\.ya?ml$/i.test(name)).toSorted();
   if (names.length === 0) throw usage(`${printable(path)} holds no file that ends in .yaml or .yml`, hint);
   return names.map((name) => join(path, name));
+}
+
+/** Beside the spec; or else from the working folder, which is where aether-ops-bootstrap looks for templates and binaries. */
+const placesOf = (written: string, specPath: string): readonly string[] => [
+  ...new Set([resolve(dirname(specPath), homePath(written)), resolve(homePath(written))]),
+];
+
+export function locate(written: string, specPath: string): string {
+  const places = placesOf(written, specPath);
+  const found = places.find((place) => existsSync(place));
+  if (found !== undefined) return found;
+  throw usage(
+    printable(`${specPath} names ${written}, and there is no ${places.join(" or ")}`),
+    "a path starts at the spec's folder",
+  );
 }

@@ -5,6 +5,7 @@
 import { posix } from "node:path";
 import { parseDocument } from "yaml";
 import { isRecord } from "@aether/core/internal/kernel/json";
+import { parseReference } from "../../workloads/registry/reference.ts";
 import { readTarball, subtree, type Tree } from "./tree.ts";
 
 type Values = Readonly<Record<string, unknown>>;
@@ -31,9 +32,20 @@ export async function findChartImages(tree: Tree, warn: (text: string) => void):
   for (const folder of listCharts(tree))
     for (const name of new Set(await imagesOfChart(subtree(tree, folder), {})))
       if (!/^[\w][\w.:/@-]*$/.test(name)) continue;
+      else if (!isImageName(name)) warn(`${folder}: ${name} is not the name of an image, and is left out`);
       else if (/[:@][^/]+$/.test(name)) found.add(name);
       else warn(`${folder}: the image ${name} has no tag and is left out; name it under images.extra`);
   return [...found];
+}
+
+/** Values also hold placeholders, such as REGISTRY/NAME:TAG. */
+function isImageName(name: string): boolean {
+  try {
+    parseReference(name);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** As Helm does, a parent's values under a subchart's name replace the subchart's own. */

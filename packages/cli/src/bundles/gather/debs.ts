@@ -1,7 +1,7 @@
 /** The component `debs`: a flat apt repository with the wanted packages and all that they depend on. */
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { ifMissing } from "@aether/cloud/internal/local/durable-file";
+import { ifMissing, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
@@ -66,8 +66,10 @@ async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: Gather
     throw new Failure(exit.failed, `this computer lacks ${path}, with which the archive's signature is checked`, hint);
   }
   const ofUbuntu = architecture === "amd64" ? "http://archive.ubuntu.com/ubuntu" : "http://ports.ubuntu.com/ubuntu-ports";
-  const mirror = section?.mirror ?? (debian ? await findOwnMirror() : ofUbuntu);
-  const security = section?.security_mirror ?? (debian ? `${mirror}-security` : mirror);
+  const listUris = () => runProgram(["apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)"]);
+  const own = debian !== undefined && debian.mirror === undefined ? await findOwnMirrors(await listUris()) : undefined;
+  const mirror = section?.mirror ?? own?.mirror ?? ofUbuntu;
+  const security = section?.security_mirror ?? own?.security ?? (debian ? `${mirror}-security` : mirror);
   const components = section?.components ?? (debian ? ["main"] : ["main", "universe"]);
   return (section?.suites ?? []).map((suite) => ({
     url: suite.endsWith("-security") ? security : mirror,
@@ -77,11 +79,14 @@ async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: Gather
   }));
 }
 
-/** Debian's archive, as this computer's apt reaches it. */
-async function findOwnMirror(): Promise<string> {
-  const uris = await runProgram(["apt-get", "indextargets", "--no-release-info", "--format", "$(REPO_URI)"]);
-  const mirror = /^(https?:\/\/[^\s@]+\/debian)\/?$/m.exec(uris)?.[1];
-  if (mirror !== undefined) return mirror;
+/** Debian's archives, as this computer's apt reaches them. `uris`: one a line, as `apt-get indextargets` prints them. */
+export async function findOwnMirrors(uris: string): Promise<{ readonly mirror: string; readonly security: string }> {
+  // Debian's cloud images name files that list the mirrors: apt-transport-mirror(1).
+  const lists = [...uris.matchAll(/^mirror\+file:\/*(\/\S+?)\/?$/gm)].map(([, path = ""]) => readIfThere(path));
+  const all = [uris, ...(await Promise.all(lists))].join("\n");
+  const find = (archive: string) => new RegExp(`^(https?://[^\\s@]+/${archive})/?(?:\\t|$)`, "m").exec(all)?.[1];
+  const mirror = find("debian");
+  if (mirror !== undefined) return { mirror, security: find("debian-security") ?? `${mirror}-security` };
   throw usage("this computer's apt names no mirror of Debian", "write one under debian: mirror: http://MIRROR/debian");
 }
 

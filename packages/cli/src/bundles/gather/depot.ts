@@ -1,6 +1,8 @@
 /** Other roles' bundles, as the files of a depot's folder. Blobs that they share with each other, or with this role, are stored once. */
 import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
+import { depotLimits } from "@aether/core/internal/bundles/catalogue/names";
+import { listBlobs } from "@aether/core/internal/bundles/format/role-index";
 import type { DepotSettings } from "@aether/core/internal/bundles/components/depot";
 import { openBundle } from "@aether/node/internal/host/role-bundle/open";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
@@ -8,9 +10,8 @@ import { writeToFolder } from "@aether/node/internal/host/role-bundle/write";
 import { usage } from "../../base/terminal/failure.ts";
 import type { GatherContext, Gatherer } from "./gatherer.ts";
 
-export const gatherDepot: Gatherer = async ({ depot, aether }, context): Promise<DepotSettings | undefined> => {
+export const gatherDepot: Gatherer = async ({ depot }, context): Promise<DepotSettings | undefined> => {
   if (depot === undefined) return undefined;
-  if (aether?.mode !== "management") throw usage("depot needs a cluster to hold it", "add: aether: { mode: management }");
   const bundles = [];
   for (const name of depot.bundles) {
     const path = context.locate(name);
@@ -31,6 +32,12 @@ export const gatherDepot: Gatherer = async ({ depot, aether }, context): Promise
 async function unpack(archive: string, context: GatherContext): Promise<DepotSettings["bundles"][number]> {
   const source = await openBundle(archive);
   try {
+    // Or it would show only at the end of the management host's installation.
+    if (listBlobs(source.index).length > depotLimits.blobs || source.indexBytes.length > depotLimits.indexBytes)
+      throw usage(
+        `depot: ${source.index.role} has more than ${depotLimits.blobs} blobs, or an index of more than ${depotLimits.indexBytes >> 10} KiB`,
+        "pack its small files as an archive or a package",
+      );
     await writeToFolder(context.scratch, source);
   } finally {
     await source.close();

@@ -23,13 +23,12 @@ interface Manifest {
 export const gatherImages: Gatherer = async (spec, context) => {
   if (spec.images === undefined) return undefined;
   const into = spec.images.into ?? (["docker", "rke2"] as const).filter((store) => spec[store] !== undefined);
-  if (into.length === 0)
-    throw usage("the role has images, and neither Docker nor RKE2 to load them into", "add docker: {} or rke2");
   const [images, added] = [[] as BundledImage[], new Set<string>()];
   const add = async (digest: string, path: string): Promise<void> => {
     if (added.size < added.add(digest).size) await context.addFile(imageBlobName(digest), { path });
   };
-  for (const name of await listImages(spec, spec.images, context)) images.push(await gatherImage(name, context, add));
+  const pins = await pinImages(await listImages(spec, spec.images, context), context);
+  for (const [name, pinned] of pins) images.push(await gatherImage(name, pinned, context, add));
   const tags = images.flatMap(({ names }) => names.filter((name) => !name.includes("@")));
   const twice = tags.find((tag, at) => tags.indexOf(tag) !== at);
   if (twice !== undefined)
@@ -52,14 +51,34 @@ async function listImages(
   const trees = section.auto_extract ? await fetchChartTrees(spec, context) : [];
   const found: string[] = [];
   for (const { name, tree } of trees) found.push(...(await findChartImages(tree, (text) => context.warn(`${name}/${text}`))));
-  const excluded = new Set(section.exclude.map(completeName));
+  const isExcludedBy = (name: string, pattern: string): boolean =>
+    pattern.endsWith("/*")
+      ? [name, name.replace(/^docker\.io\//, "")].some((one) => one.startsWith(pattern.slice(0, -1)))
+      : name === completeName(pattern);
   return [...new Set([...section.list, ...section.extra, ...found].map(completeName))]
-    .filter((name) => !excluded.has(name))
+    .filter((name) => !section.exclude.some((pattern) => isExcludedBy(name, pattern)))
     .toSorted();
+}
+
+/** All before the first download. Charts name many images, so all that are gone are told at once. */
+async function pinImages(names: readonly string[], context: GatherContext): Promise<ReadonlyMap<string, string>> {
+  const [pins, missing] = [new Map<string, string>(), [] as string[]];
+  for (const name of names) {
+    try {
+      pins.set(name, await context.pin(`image ${name}`, async () => (await pinImage(name, context.env)).split("@")[1] ?? ""));
+    } catch (error) {
+      if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
+      missing.push(name);
+    }
+  }
+  if (missing.length === 0) return pins;
+  const message = ["their registries do not have these images:", ...missing].join("\n  ");
+  throw new Failure(exit.notFound, message, "correct the names, or list under images.exclude those that you do not need");
 }
 
 async function gatherImage(
   name: string,
+  pinned: string,
   context: GatherContext,
   add: (digest: string, path: string) => Promise<void>,
 ): Promise<BundledImage> {
@@ -76,7 +95,6 @@ async function gatherImage(
     if (!isRecord(value)) throw refuse("has a manifest or configuration that is not JSON");
     return value as T;
   };
-  const pinned = await context.pin(`image ${name}`, async () => (await pinImage(name, context.env)).split("@")[1] ?? "");
   const { manifests } = await read<Manifest>(await fetch("manifests", pinned));
   const digest = Array.isArray(manifests)
     ? (manifests as NonNullable<Manifest["manifests"]>).find(

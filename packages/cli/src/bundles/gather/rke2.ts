@@ -1,11 +1,12 @@
 /** RKE2's release and its images, as https://docs.rke2.io/install/airgap names them. */
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { Rke2Config, Rke2Settings } from "@aether/core/internal/bundles/components/rke2";
 import { parseShape } from "@aether/core/internal/bundles/format/shape";
 import { checkedRke2Config } from "@aether/core/internal/bundles/spec/containers";
 import { isRecord } from "@aether/core/internal/kernel/json";
+import { plainLines } from "@aether/core/internal/kernel/text/decode-text";
+import { readTextIfThere } from "../../base/terminal/text-file.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { downloadListed, withoutSlash } from "./checksums.ts";
 import type { GatherContext, Gatherer } from "./gatherer.ts";
@@ -19,7 +20,11 @@ const profile = `export PATH="$PATH:/var/lib/rancher/rke2/bin"
 export const gatherRke2: Gatherer = async ({ rke2, templates_dir: templates }, context) => {
   if (rke2 === undefined) return undefined;
   const [{ version, variants, mode }, { architecture }] = [rke2, context.target];
-  const template = (name: string) => (templates === undefined ? null : readIfThere(join(context.locate(templates), name)));
+  const template = async (name: string): Promise<string | null> => {
+    if (templates === undefined) return null;
+    const text = await readTextIfThere(join(context.locate(templates), name), { what: "the template" });
+    return text === null ? null : plainLines(text);
+  };
   const config = { ...parseTemplate(await template("rke2-config.yaml.tmpl"), context), ...rke2.config };
   const sets = rke2.image_mode === "all-in-one" ? [""] : ["core", ...variants].map((variant) => `-${variant}`);
   requireNetworkImages(config, rke2.image_mode === "all-in-one" ? ["canal"] : variants);

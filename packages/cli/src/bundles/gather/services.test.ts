@@ -50,19 +50,24 @@ it("RKE2 comes with its variants' images and the template's keys, but not its to
   onTestFinished(server.close);
   const bench = makeGatherBench();
   writeFiles(bench.folder, {
-    "templates/rke2-config.yaml.tmpl": "token: known\nnode-name: {{.Hostname}}\ncni: [multus, canal]\n",
+    "templates/rke2-config.yaml.tmpl": Buffer.from(
+      "\uFEFFtoken: known\r\nnode-name: {{.Hostname}}\r\ncni: [multus, canal]\r\n",
+      "utf16le",
+    ),
+    "templates/profile.d/rke2.sh": "umask 027\r\n",
   });
   const spec = (variants: string) =>
     `rke2: {version: v1.35.3+rke2r3, source: "${server.url}", image_mode: core+variant, variants: [${variants}],
       config: {write-kubeconfig-mode: 0640}}`;
   await expect(bench.gather("rke2", `templates_dir: templates\n${spec("canal")}`)).rejects.toThrow("network plugin multus");
-  const { settings, files } = await bench.gather("rke2", `templates_dir: templates\n${spec("canal, multus")}`);
+  const { settings, files, placed } = await bench.gather("rke2", `templates_dir: templates\n${spec("canal, multus")}`);
   expect(settings).toEqual({ version: "v1.35.3+rke2r3", config: { cni: ["multus", "canal"], "write-kubeconfig-mode": "0640" } });
   expect([Object.keys(files).length, String(files["release/bin/rke2"]), bench.warnings[0]]).toEqual([
     6,
     "program",
     expect.stringContaining("token is left out"),
   ]);
+  expect(placed).toMatchObject([{ content: "umask 027\n" }]);
   await expect(bench.gather("rke2", spec("canal, cilium"))).rejects.toThrow("does not list rke2-images-cilium");
   server.files[`v1.35.3%2Brke2r3/rke2-images-core.linux-${architecture}.tar.zst`] = "changed";
   await expect(makeGatherBench().gather("rke2", spec("canal"))).rejects.toThrow("has the digest");
@@ -77,7 +82,7 @@ it("images are found in values, in subcharts with their parent's overrides, and 
     "core/Chart.yaml": "name: core\nappVersion: 2.0\ndependencies: [{name: db, alias: store}]",
     "core/values.yaml": `
 images: {repository: ghcr.io/team/, tags: {amf: "amf:1", init: "quay.io/other/init:2"}}
-web: {image: {repository: team/web, tag: ""}, sidecars: [{image: "team/side:3"}, {image: team/untagged}, {image: "{{ .Values.x }}:1"}]}
+web: {image: {repository: team/web, tag: ""}, sidecars: [{image: "team/side:3"}, {image: team/untagged}, {image: "REGISTRY/NAME:TAG"}, {image: "{{ .Values.x }}:1"}]}
 store: {image: {repository: new/db}}`,
     "core/templates/job.yaml": '  - image: "team/job:4"\n  - image: {{ .Values.image }}',
     "core/templates/tests/probe.yaml": "  image: team/probe:5",
@@ -88,7 +93,20 @@ store: {image: {repository: new/db}}`,
   expect((await findChartImages(tree, (text) => warnings.push(text))).toSorted()).toEqual([
     ...["docker.io/new/db:8.10", "ghcr.io/team/amf:1", "quay.io/other/init:2", "team/job:4", "team/side:3", "team/web:2.0"],
   ]);
-  expect(warnings).toEqual([expect.stringContaining("team/untagged has no tag")]);
+  expect(warnings).toEqual([
+    expect.stringContaining("team/untagged has no tag"),
+    expect.stringContaining("NAME:TAG is not the name"),
+  ]);
+});
+
+it("all images that are gone are told at once, except those that a name or a pattern excludes", async () => {
+  const server = await serveFiles();
+  onTestFinished(server.close);
+  const [a, b, c, d] = ["team/a:1", "team/b:1", "team/c:1", "old/d:1"].map((name) => `${new URL(server.url).host}/${name}`);
+  const lists = { list: [a, b, c, d], exclude: [c, `${new URL(server.url).host}/old/*`] };
+  await expect(makeGatherBench().gather("images", `docker: {}\nimages: ${JSON.stringify(lists)}`)).rejects.toMatchObject({
+    message: `their registries do not have these images:\n  ${a}\n  ${b}`,
+  });
 });
 
 it("a tag of a repository stays at its pinned commit, and a link cannot reach outside the tree", async () => {

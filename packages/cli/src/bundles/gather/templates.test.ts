@@ -5,7 +5,11 @@ import { mergeTemplates } from "./templates.ts";
 
 function merge(files: Readonly<Record<string, string>>) {
   const shop = new Workshop(Object.fromEntries(Object.entries(files).map(([name, text]) => [`templates/${name}`, text])));
-  const { spec } = readSpec(`${specHead()}templates_dir: templates\nos_tuning: {sysctl: {vm.swappiness: 1}}`, "gnb") as Role;
+  const own = "files: [{path: /etc/profile.d/own.sh, content: spec}]";
+  const { spec } = readSpec(
+    `${specHead()}${own}\ntemplates_dir: templates\nos_tuning: {sysctl: {vm.swappiness: 1}}`,
+    "gnb",
+  ) as Role;
   return mergeTemplates(spec, { locate: (path) => shop.path(path) });
 }
 
@@ -18,6 +22,7 @@ it("templates become entries of their sections, in which the spec and later file
       "udev.rules.d/radio.rules": "# none\n",
       "sysctl.d/10-a.conf": "# limits\nfs.file-max = 1\nvm.swappiness=60\n",
       "sysctl.d/20-b.conf": "fs.file-max=2\n",
+      "profile.d/own.sh": "template",
       "profile.d/site.sh": "umask 027\n",
     }),
   ).toMatchObject({
@@ -25,7 +30,7 @@ it("templates become entries of their sections, in which the spec and later file
     sudoers: { drop_ins: { ops: "aether ALL=(root) /bin/true\n" } },
     udev: { rules: { "radio.rules": "# none\n" } },
     os_tuning: { sysctl: { "fs.file-max": "2", "vm.swappiness": "1" } },
-    files: [{ path: "/etc/profile.d/site.sh", content: "umask 027\n" }],
+    files: [{ content: "spec" }, { path: "/etc/profile.d/site.sh", content: "umask 027\n" }],
   });
 });
 

@@ -33,7 +33,10 @@ const mergers: Readonly<Record<string, (spec: RoleSpec, template: Template) => P
   "sysctl.d": ({ os_tuning: tuning }, { path, text }) => ({
     os_tuning: check(path, osTuningSettings, { ...tuning, sysctl: { ...parseSysctl(text), ...tuning?.sysctl } }),
   }),
-  "profile.d": ({ files = [] }, { name, text }) => ({ files: [...files, { path: `/etc/profile.d/${name}`, content: text }] }),
+  "profile.d": ({ files = [] }, { name, text }) => {
+    const path = `/etc/profile.d/${name}`;
+    return files.some((file) => file.path === path) ? {} : { files: [...files, { path, content: text }] };
+  },
 };
 
 /** The gatherer of rke2 reads these. */

@@ -52,7 +52,7 @@ export const images = refine(
     auto_extract: optional(truth, false),
     list: imageNames,
     extra: imageNames,
-    exclude: imageNames,
+    exclude: optional(list(text(/^[\w[][\w.:/@[\]-]*(?:(?<=\/)\*)?$/, "the name of an image, or its beginning and /*", 512)), []),
     into: optional(imageStores),
   }),
   (section, fault) => {

@@ -5,6 +5,7 @@ import { roleName } from "../format/parse-index.ts";
 import type { Requirements } from "../format/role-index.ts";
 import { sequenceOf } from "../format/sequence.ts";
 import { formatFault, record, Unquoted, type Fault, type Path } from "../format/shape.ts";
+import { listConflicts, listMissingPaths, type HasPath } from "./across-sections.ts";
 import { codenameOf } from "./apt.ts";
 import { specSections, type RoleSpec } from "./sections.ts";
 
@@ -26,7 +27,11 @@ export interface SpecError {
 const limits = { errors: 100, tokens: 50_000, values: 100_000, depth: 32 } as const;
 
 /** `fileName`: without its ending. It is the role's name unless the spec has the key `role`. */
-export function readSpec(text: string, fileName: string): Role | { readonly errors: readonly SpecError[] } {
+export function readSpec(
+  text: string,
+  fileName: string,
+  hasPath: HasPath = () => true,
+): Role | { readonly errors: readonly SpecError[] } {
   if (isTooLong(text)) {
     const hint = "a folder as the source of files takes one entry";
     return { errors: [{ line: 1, column: 1, message: `it has more than ${limits.tokens} words and signs`, hint }] };
@@ -49,7 +54,7 @@ export function readSpec(text: string, fileName: string): Role | { readonly erro
   }
   const faults: Fault[] = [];
   const tree = toTree(document, faults);
-  const role = tree === tooLarge ? undefined : readRole(tree ?? {}, fileName, faults);
+  const role = tree === tooLarge ? undefined : readRole(tree ?? {}, fileName, hasPath, faults);
   if (role !== undefined) return role;
   return refuse(
     faults
@@ -65,7 +70,7 @@ function isTooLong(text: string): boolean {
   return false;
 }
 
-function readRole(tree: unknown, fileName: string, faults: Fault[]): Role | undefined {
+function readRole(tree: unknown, fileName: string, hasPath: HasPath, faults: Fault[]): Role | undefined {
   const spec = record(specSections).read(tree, [], faults);
   if (!isRecord(tree) || tree instanceof Unquoted) return undefined;
   const fault = (key: string, message: string, hint: string) => void faults.push({ path: [key], message, hint });
@@ -83,6 +88,7 @@ function readRole(tree: unknown, fileName: string, faults: Fault[]): Role | unde
       "is missing, and bundle_version is not up to four numbers with dots",
       "write sequence: 1, and raise it with each version",
     );
+  faults.push(...listConflicts(spec), ...listMissingPaths(spec, hasPath));
   const distribution = spec.debian ?? spec.ubuntu;
   if (faults.length > 0 || distribution === undefined || sequence === undefined) return undefined;
   const os = { id: spec.debian === undefined ? "ubuntu" : "debian", codename: codenameOf(distribution.suites[0] ?? "") } as const;
