@@ -104,8 +104,8 @@ export function validateHello(j: HelloContext, hello: Hello, name: string, expec
   if (hello.cluster !== j.cluster) return "wrongCluster";
   if (hello.to !== j.self) return "notMe";
   if (hello.from === j.self || (expected !== null && hello.from !== expected)) return expected === null ? "impostor" : "notMe";
-  const standing = j.standing(hello.from, name);
-  if (standing !== "welcome") return standing;
+  const admission = j.standing(hello.from, name);
+  if (admission !== "welcome") return admission;
   if (parseFeatureLevel(hello) < (j.level?.() ?? 1)) return "tooOld";
   if (!hasSameTimeScale(hello)) return "otherTimeScale";
   return j.incarnations.admit(hello.from, hello.incarnation) ? null : "olderIncarnation";

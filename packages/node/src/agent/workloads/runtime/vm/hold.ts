@@ -29,7 +29,7 @@ const limits = { answerMs: 60_000, releaseMs: 3_600_000 };
  */
 const script = String.raw`const [fs, net, { setTimeout: sleep }] = ["fs", "net", "timers/promises"].map((name) => require(name));
 const { maxPauseMs, answerMs, releaseMs } = JSON.parse(process.argv[1]);
-const say = (facts) => process.stdout.write(JSON.stringify(facts) + "\n");
+const report = (facts) => process.stdout.write(JSON.stringify(facts) + "\n");
 process.stdout.on("error", () => {});
 const ended = new Promise((end) => {
   process.stdin.on("error", () => end("signal")).on("end", () => end("input")).resume();
@@ -86,10 +86,10 @@ async function hold() {
     const why = await freeze();
     began = performance.now();
     if ((await ask("qmp", "stop")).error) return;
-    say({ why });
+    report({ why });
     end = await Promise.race([ended, sleep(maxPauseMs, "late")]);
   } finally {
-    say({ end: (await resume()) ? end : "fault", pauseMs: Math.round(performance.now() - began) });
+    report({ end: (await resume()) ? end : "fault", pauseMs: Math.round(performance.now() - began) });
     await thaw();
   }
 }
