@@ -2,7 +2,7 @@
 import { makeStream } from "../world/stream.ts";
 import type { AgentsPlan } from "./agents.ts";
 import type { FencesPlan } from "./fencing.ts";
-import { slowed } from "./outages.ts";
+import { quietMembers, slowed } from "./outages.ts";
 import type { WorkloadsPlan } from "./workloads.ts";
 
 export const rolloutFaultKinds = ["badSystem", "trialPower", "rolloutLeader", "rolloutOrder"] as const;
@@ -50,13 +50,6 @@ export function withRollouts<P extends Base>(
     rollouts,
     forMs: forMs ?? draw.between(60_000, 150_000),
     members,
-    growthsPerS: 0,
-    beginsWithChange: 0,
-    clients: 0,
-    tickMs: 600,
-    heartbeatTicks: 2,
-    electionTicks: 4,
-    flushMs: 8_000,
-    snapshotEvery: 200,
+    ...quietMembers,
   };
 }

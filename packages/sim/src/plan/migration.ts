@@ -2,7 +2,7 @@
 import { makeStream } from "../world/stream.ts";
 import type { AgentsPlan } from "./agents.ts";
 import type { FencesPlan } from "./fencing.ts";
-import { slowed } from "./outages.ts";
+import { quietMembers, slowed } from "./outages.ts";
 import type { WorkloadsPlan } from "./workloads.ts";
 
 export const migrationFaultKinds = ["migrationStage", "migrationOrder"] as const;
@@ -48,13 +48,6 @@ export function withMigrations<P extends Base>(
     migrations,
     forMs: forMs ?? draw.between(50_000, 110_000),
     members,
-    growthsPerS: 0,
-    beginsWithChange: 0,
-    clients: 0,
-    tickMs: 600,
-    heartbeatTicks: 2,
-    electionTicks: 4,
-    flushMs: 8_000,
-    snapshotEvery: 200,
+    ...quietMembers,
   };
 }

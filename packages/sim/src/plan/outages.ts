@@ -86,3 +86,15 @@ export function withOutages<P extends Base>(
     clients: options.everything === true ? 1 : 0,
   } as const;
 }
+
+/** Members that cost few steps, for runs that are about their agents: no clients, no change of membership, and slow ticks. */
+export const quietMembers = {
+  growthsPerS: 0,
+  beginsWithChange: 0,
+  clients: 0,
+  tickMs: 600,
+  heartbeatTicks: 2,
+  electionTicks: 4,
+  flushMs: 8_000,
+  snapshotEvery: 200,
+};
