@@ -7,12 +7,13 @@ import { PackBlocks } from "./pack-blocks.ts";
 import { PackIndex } from "./pack-index.ts";
 import { kindCodes, nameDelta, offsetDelta, packHeadBytes } from "./pack-format.ts";
 
-/** Of objects that are no deltas. */
+/** The kind of an entry by its type code. Deltas have other codes, and take the kind of their base. */
 export const kindsByCode = new Map(Object.entries(kindCodes).map(([kind, code]) => [code, kind as ObjectKind]));
-const sumBytes = 20;
+/** The length of a SHA-1: of an object id, and of the checksum that ends a pack. */
+const sha1Bytes = 20;
 /** Most objects are smaller: one read gets head and content. */
 const firstReadBytes = 1_024;
-/** Deltas of deltas; git itself makes chains of 50, and 4,095 at most. */
+/** The longest chain of deltas that is followed. git itself makes chains of 50, and 4,095 at most. */
 const chainMax = 4_095;
 const readMax = 64 * 1024 * 1024;
 
@@ -22,7 +23,7 @@ export type FindObject = (oid: Oid) => Promise<GitObject | null>;
 export class PackFile {
   readonly name: string;
   readonly index: PackIndex;
-  /** Of pack and index. */
+  /** The size of the pack and its index together. */
   readonly bytes: number;
   private readonly folder: FileFolder;
   private readonly blocks: PackBlocks;
@@ -35,7 +36,7 @@ export class PackFile {
     this.name = name;
     this.index = index;
     this.bytes = size + index.bytes.length;
-    this.end = size - sumBytes;
+    this.end = size - sha1Bytes;
   }
 
   /** `name` without an ending; packs of one folder share `blocks`. Throws {@link ObjectDamaged} when pack and index do not fit. */
@@ -44,7 +45,7 @@ export class PackFile {
     return withFile(folder, `${name}.pack`, "read", async (file) => {
       const size = await file.size();
       const head = Buffer.from(await file.read(0, packHeadBytes));
-      const sum = Buffer.from(await file.read(Math.max(0, size - sumBytes), sumBytes));
+      const sum = Buffer.from(await file.read(Math.max(0, size - sha1Bytes), sha1Bytes));
       if (head.toString("latin1", 0, 4) !== "PACK" || head.readUInt32BE(8) !== index.count || !sum.equals(index.pack))
         throw new ObjectDamaged(`${name}.pack is not the pack that its index is of`);
       return new PackFile(folder, blocks, name, index, size);
@@ -81,33 +82,33 @@ export class PackFile {
   private async bytesAt(offset: number): Promise<{ readonly bytes: Buffer; readonly head: EntryHead }> {
     if (offset < packHeadBytes || offset >= this.end)
       throw new ObjectDamaged(`no object of ${this.name} begins at byte ${offset}`);
-    const read = (most: number): Promise<Buffer> => this.blocks.read(this.folder, `${this.name}.pack`, offset, offset + most);
+    const read = (length: number): Promise<Buffer> => this.blocks.read(this.folder, `${this.name}.pack`, offset, offset + length);
     const first = await read(Math.min(firstReadBytes, this.end - offset));
     const head = parseEntryHead(first, this.name);
-    const most = Math.min(this.end - offset, head.bytes + compressedMax(head.length));
-    if (most <= first.length) return { bytes: first, head };
-    if (most > readMax) throw new ObjectDamaged(`an object in ${this.name} has more bytes than a backup holds`);
-    return { bytes: await read(most), head };
+    const entryBytesMax = Math.min(this.end - offset, head.bytes + compressedMax(head.length));
+    if (entryBytesMax <= first.length) return { bytes: first, head };
+    if (entryBytesMax > readMax) throw new ObjectDamaged(`an object in ${this.name} has more bytes than a backup holds`);
+    return { bytes: await read(entryBytesMax), head };
   }
 }
 
-/** What stands before an object's compressed bytes. */
+/** The header of a pack entry, which stands before its compressed bytes: gitformat-pack(5). */
 export interface EntryHead {
   readonly code: number;
-  /** Of what is compressed, in bytes: the object, or a delta. */
+  /** The size of the object or delta after inflating. */
   readonly length: number;
-  /** Of an offset delta: how many bytes before this one its base begins. */
+  /** For git's OFS_DELTA: how many bytes before this one its base begins. */
   readonly back: number | null;
-  /** Of a name delta: its base. */
+  /** For git's REF_DELTA: the id of its base. */
   readonly base: Oid | null;
-  /** Of the head itself. */
+  /** The size of this header. */
   readonly bytes: number;
 }
 
 /** The most bytes that a head takes. */
 export const entryHeadBytes = 32;
 
-/** `where`: for the error's words. Throws {@link ObjectDamaged}. */
+/** `where` names the pack in errors. Throws {@link ObjectDamaged}. */
 export function parseEntryHead(bytes: Buffer, where: string): EntryHead {
   let at = 0;
   const next = (): number => {
@@ -134,7 +135,7 @@ export function parseEntryHead(bytes: Buffer, where: string): EntryHead {
     }
     return { code, length, back, base: null, bytes: at };
   }
-  if (code !== nameDelta || bytes.length < at + sumBytes)
+  if (code !== nameDelta || bytes.length < at + sha1Bytes)
     throw new ObjectDamaged(`an object in ${where} is of no kind that git knows`);
-  return { code, length, back: null, base: bytes.toString("hex", at, at + sumBytes), bytes: at + sumBytes };
+  return { code, length, back: null, base: bytes.toString("hex", at, at + sha1Bytes), bytes: at + sha1Bytes };
 }

@@ -1,4 +1,9 @@
 /**
+ * A bundle's sequence orders the versions of a role. The catalogue refuses a second bundle with the same one (../catalogue/plan-push.ts);
+ * a host refuses that too, and a lower one unless it is allowed (node/src/agent/bundles/launcher/admit.ts).
+ */
+
+/**
  * The sequence of a version that states none: up to four numbers, of which the last three get three digits each. So 2026.05.27.1 is
  * 2026005027001, and 1.10 comes after 1.9. 0.0.0, also as 0.0.0-dev, is before all. Undefined for any other version.
  */

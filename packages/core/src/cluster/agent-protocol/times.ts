@@ -1,4 +1,4 @@
-/** The times of sessions, in milliseconds. Agents take `beatMs` and `leaseMs` from each confirmation. */
+/** The times of sessions, and when a lease runs out, in milliseconds. Agents take `beatMs` and `leaseMs` from each confirmation. */
 
 /**
  * Multiplies the times of leases and fences. It is no setting: a leader with a shorter wait than its agents' lease would let a singleton

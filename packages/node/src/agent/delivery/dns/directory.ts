@@ -1,4 +1,7 @@
-/** The services that a node knows: those that members have broadcast, less its own instances that it has seen fail since. */
+/**
+ * A node's service directory, from which its resolver answers. Members broadcast the endpoints and addresses of all services. An
+ * instance on this node is left out as soon as its task fails, without waiting for the next broadcast.
+ */
 import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { AddressRow } from "@aether/core/internal/delivery/discovery/address";
@@ -21,7 +24,7 @@ export class Directory {
   readonly #reportOf: (id: string) => PlacementReport | undefined;
   /** The endpoints of each service name, sorted by slot. */
   readonly #services = new Map<string, readonly Endpoint[]>();
-  /** As they came, by "endpoint/ID" and "service-address/NAME". */
+  /** The rows as they were broadcast, by "endpoint/ID" and "service-address/NAME". */
   readonly things = new Map<string, unknown>();
   #zone: Zone | undefined;
   onChange = (): void => undefined;
@@ -31,7 +34,7 @@ export class Directory {
     this.#reportOf = reportOf;
   }
 
-  /** Applies a broadcast. Only the services that it changes are rebuilt. */
+  /** Applies a broadcast: `things` are new or changed rows, and with `whole` they replace all. Only the services that it changes are rebuilt. */
   take({ whole, things, removed }: Changes): void {
     if (whole) for (const known of [this.things, this.#services]) known.clear();
     for (const thing of removed) if (addressesInView.owns(thing)) this.things.delete(thing);
@@ -58,7 +61,7 @@ export class Directory {
     this.forget();
   }
 
-  /** Call it when a task's state has changed. */
+  /** Drops the cached DNS zone and tells the listener. Call it when a task's state has changed. */
   forget(): void {
     this.#zone = undefined;
     this.onChange();
@@ -86,6 +89,7 @@ export class Directory {
     return Object.fromEntries(names.map((name) => [name, this.things.get(name)]));
   }
 
+  /** An instance on another node has no report here, and counts as healthy while it is broadcast. */
   #serves({ id }: Endpoint): boolean {
     const report = this.#reportOf(id);
     return report === undefined || (report.phase === "running" && (report.health === "healthy" || report.health === "unchecked"));

@@ -1,4 +1,9 @@
-/** What the source and the target of a volume's migration have in common: their part until the log decides, and the work after that. */
+/**
+ * The base class of the two agents in a volume's migration, source and target. Each runs `attempt` until the log commits or aborts the
+ * migration, then `conclude` or `undo`, and reports its progress as a receipt.
+ *
+ * Invariant: a side never decides the outcome. After a failure of its own it reports `failed`, and waits for the log's decision.
+ */
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { isUndecided, type MoveRole, type SideReceipt } from "@aether/core/internal/storage/migration/protocol";
 import type { Orders } from "../../ports.ts";
@@ -40,10 +45,12 @@ export abstract class Side {
 
   /** This side's part before the decision, which aborts `signal`. A rejection is reported as `failed`. */
   protected abstract attempt(signal: AbortSignal): Promise<void>;
+  /** After an abort. It is repeated until it succeeds. */
   protected abstract undo(): Promise<void>;
-  /** From the commit until it may release. */
+  /** This side's part after the commit. When it resolves, the side reports `released`. */
   protected abstract conclude(): Promise<void>;
 
+  /** Sets the receipt that the agent sends to the leader. */
   protected tell(receipt: SideReceipt): void {
     this.receipt = receipt;
     this.p.onChange();
