@@ -228,6 +228,7 @@ const sharedFunctions = [
   [/\* 2 \*\* [a-z(]/g, "backoffMs", ["kernel/backoff.ts"]],
   [/\brename(Sync)?\(`[^`]*\.(new|tmp)`/g, "writeAtomically", ["store/src/file-folder.ts"]],
   [/\.replaceAll\("'", `'/g, "quoted", ["kernel/text/shell-quote.ts"]],
+  [/\.call</g, "clientOf", []],
   // The simulator's checker writes the views that it expects by itself.
   [/\bthings\[["`]/g, "the noun's viewKey", ["profiles/cluster/agents/views.ts"]],
   // socat prints bytes, and stty has no deadline.

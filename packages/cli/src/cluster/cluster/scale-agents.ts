@@ -1,6 +1,6 @@
 /** `aether cluster scale --agents`. It works from the rows that it finds, so the next run finishes one that was interrupted. */
-import { managedAgentsMax, ScaleAgents, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
-import type { ScaleAgentsAnswer } from "@aether/core/internal/cluster/agent/join";
+import * as Schema from "effect/Schema";
+import { managedAgentsMax, ScaleAgents, ScaleAgentsAnswer, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
 import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
@@ -47,7 +47,7 @@ export async function checkAgentCount(s: Scaling, count: number): Promise<number
 export async function scaleAgents(s: Scaling, call: Invocation, count: number): Promise<AgentChanges> {
   const provisioner = await prepare(s, call, count);
   const { answer } = await submitCommand(s, ScaleAgents.of(s.connection.context.cluster.name, { count }));
-  const { expected, surplus } = answer as ScaleAgentsAnswer;
+  const { expected, surplus } = Schema.decodeUnknownSync(ScaleAgentsAnswer)(answer);
   const { releasedMachines } = await clientOf(s.connection.api).managedAgents.list();
   noteAbandonedMachines(
     s.shell,

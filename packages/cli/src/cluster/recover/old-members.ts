@@ -3,7 +3,7 @@
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
 import { probeAddress } from "@aether/node/internal/cluster/client/probe-address";
-import { clientOf, type MemberAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { NoAccess } from "../../base/context/https-api.ts";
@@ -84,7 +84,7 @@ type Observation = { readonly seen: Seen } | { readonly doubt: Doubt } | { reado
 type Ask = (address: string) => Promise<Seen | Failure>;
 
 const askOver =
-  (member: (address: string) => { call<A>(method: "GET", path: string, options: object): Promise<A> }): Ask =>
+  (member: (address: string) => Pick<Api, "call">): Ask =>
   async (address) => {
     try {
       return await clientOf(member(address)).health.member({ timeoutMs: askMs });

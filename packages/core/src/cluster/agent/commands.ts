@@ -19,7 +19,16 @@ export const labelFields = {
   clearLimits: Schema.optional(Schema.Boolean),
 };
 
-/** `count`: how many agents the provider makes. Answer `{count, expected, surplus}`: names to bring up, and to shut down. */
+export const ScaleAgentsAnswer = Schema.Struct({
+  count: Index,
+  /** To bring up: those that have not joined, those of an earlier run included. */
+  expected: Schema.Array(Schema.String),
+  /** To shut down: all that are revoked or leaving; beyond the count first the ones that do no work, then the highest numbers. */
+  surplus: Schema.Array(Schema.String),
+});
+export type ScaleAgentsAnswer = typeof ScaleAgentsAnswer.Type;
+
+/** `count`: how many agents the provider makes. The answer is a {@link ScaleAgentsAnswer}. */
 export const ScaleAgents = defineCommand({
   type: "ScaleAgents",
   roles: ["operator"],

@@ -2,7 +2,6 @@
 import { changedProfile, labelsMax } from "../../kernel/labels.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, nothing, type Command, type Decide, type Decision } from "../../kernel/command.ts";
-import type { DomainEvent } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { DrainNode } from "../member/commands.ts";
@@ -10,8 +9,8 @@ import { decideDrain } from "../member/decide.ts";
 import { volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { contactEvent, dutyWord } from "../member/transitions.ts";
-import { placements } from "../../workloads/placement/state.ts";
 import * as commands from "./commands.ts";
+import { completionEvents, hasPlacements, isEvacuated } from "./drain.ts";
 import * as events from "./events.ts";
 import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
@@ -126,11 +125,6 @@ function drain(world: World, id: string, row: AgentRow, reason: string): Decisio
   return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
 }
 
-const hasPlacements = (world: World, id: string): boolean => world.countBy(placements, "node", id) > 0;
-
-export const isEvacuated = (world: World, id: string): boolean =>
-  world.get(agents, id)?.row.evacuating === true && !hasPlacements(world, id);
-
 /** Wraps a rule that needs the row of an agent that has not left. An agent speaks only for itself, and only until it is revoked. */
 function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: World) => Decision): Decide<C> {
   return (world, command, context) => {
@@ -145,13 +139,6 @@ function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: Wor
       return reject("forbidden", `agent ${name} may not speak for node ${id}`);
     return rule(row, command, world);
   };
-}
-
-/** Completes a drain or a shutdown, once the agent reports that it obeys that very order and runs nothing. */
-function completionEvents(id: string, row: AgentRow, { running, obeys }: events.Report): readonly DomainEvent[] {
-  if (running > 0 || obeys !== row.since.index) return [];
-  if (row.duty === "draining") return [events.AgentDrained.of(id, {})];
-  return row.duty === "shutting-down" ? [events.AgentLeft.of(id, { confirmed: true })] : [];
 }
 
 const illegal = (id: string, row: AgentRow, hint: string): Decision =>

@@ -7,19 +7,11 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { hasSingleton, singletonRefusal, stayRefusal, volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
-import { JoinAgent, ScaleAgents } from "./commands.ts";
+import { JoinAgent, ScaleAgents, type ScaleAgentsAnswer } from "./commands.ts";
 import { AgentExpected, AgentJoined } from "./events.ts";
 import { agents, isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 
 export const agentsMax = 50_000;
-
-export interface ScaleAgentsAnswer {
-  readonly count: number;
-  /** Those that have not joined, those of an earlier run included. */
-  readonly expected: readonly string[];
-  /** Those to shut down: all that are revoked or leaving; beyond the count first the ones that do no work, then the highest numbers. */
-  readonly surplus: readonly string[];
-}
 
 export const joinRules = [
   JoinAgent.decidedBy((world, { id, hash, key, address }, { at }) => {

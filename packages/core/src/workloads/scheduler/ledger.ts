@@ -1,13 +1,10 @@
 /** What is reserved on nodes and by tenants: the rows' sums, and what one batch of auctions has added to them so far. */
-import type { Reason } from "../auction/reasons.ts";
 import { fromSums, noReservation, plus, type Reservation } from "../bid/protocol.ts";
 import { unitBytes } from "../bid/score.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { migrations } from "../migration/state.ts";
 import { placements } from "../placement/state.ts";
-import { tenants } from "../tenant/state.ts";
-import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { jsonBytes } from "../spec/rules.ts";
 import type { Template } from "../spec/spec.ts";
@@ -47,22 +44,6 @@ export const charged = ({ reserved, instances }: Account, reservation: Reservati
   reserved: plus(reserved, reservation, times),
   instances: instances + times,
 });
-
-/** Why the tenant may not hold this much, or null. */
-export function quotaExcess(world: World, tenant: string, { reserved, instances }: Account): Reason | null {
-  const quota = world.get(tenants, tenant)?.row.quota;
-  if (quota === undefined)
-    return { reason: "tenant", detail: `there is no tenant ${tenant}; to create it: aether tenant set ${tenant}` };
-  const dimensions = [
-    ["cpu", reserved.cpuMillis, quota.cpuMillis, (millis: number) => `${millis / 1_000} cores`],
-    ["memory", reserved.memoryBytes, quota.memoryBytes, bytesText],
-    ["disk", reserved.diskBytes, quota.diskBytes, bytesText],
-    ["instances", instances, quota.instances, String],
-  ] as const;
-  for (const [name, held, limit = Infinity, text] of dimensions)
-    if (held > limit) return { reason: `${name}-quota`, detail: `tenant ${tenant} would hold ${text(held)} of ${text(limit)}` };
-  return null;
-}
 
 export class Ledger {
   readonly #world: World;

@@ -1,7 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { afterEach, expect, it, vi } from "vitest";
 import { SyncCertificate } from "@aether/core/internal/delivery/certificate/commands";
-import { certificates, renewalAt } from "@aether/core/internal/delivery/certificate/state";
+import { certificates } from "@aether/core/internal/delivery/certificate/state";
+import { renewalAt } from "@aether/core/internal/delivery/certificate/renewal";
 import { SetRouting } from "@aether/core/internal/delivery/routing/commands";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";

@@ -15,9 +15,9 @@ import {
   acmeAccountPath,
   acmeServers,
   certificates,
-  renewalAt,
   type CertificateRow,
 } from "@aether/core/internal/delivery/certificate/state";
+import { renewalAt } from "@aether/core/internal/delivery/certificate/renewal";
 import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
 import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import type { Command } from "@aether/core/internal/kernel/command";

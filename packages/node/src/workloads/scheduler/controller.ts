@@ -5,7 +5,7 @@
  */
 import { nodeRoles } from "@aether/core/internal/bundles/node-role/state";
 import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
-import { isEvacuated } from "@aether/core/internal/cluster/agent/decide";
+import { isEvacuated } from "@aether/core/internal/cluster/agent/drain";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Outcome } from "@aether/core/internal/workloads/auction/commands";
 import { auctions } from "@aether/core/internal/workloads/auction/state";

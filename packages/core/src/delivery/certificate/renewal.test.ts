@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { renewalAt, type CertificateRow } from "./state.ts";
+import type { CertificateRow } from "./state.ts";
+import { renewalAt } from "./renewal.ts";
 
 const [hourMs, dayMs] = [3_600_000, 86_400_000];
 const none = { issued: null, challenge: null, failure: null, orders: 0, isOrdered: false };
