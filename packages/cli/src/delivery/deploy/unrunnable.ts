@@ -36,7 +36,19 @@ export async function checkAgents({ connection: { api, context }, call, shell }:
 const unmatched = "change its [services.constraints], or give a node what they ask for: aether node label NODE KEY=VALUE";
 const missing = "install what is missing on a node, or change the blueprint; then deploy again";
 
-const lacks = ["program", "user", "folder", "driver", "container", "vm", "qemu", "firecracker", "virtiofs"];
+const lacks = [
+  "program",
+  "user",
+  "folder",
+  "device",
+  "capability",
+  "driver",
+  "container",
+  "vm",
+  "qemu",
+  "firecracker",
+  "virtiofs",
+];
 
 /** A hint for each reason why a node does not bid. Only permanent reasons are listed: those that waiting or freed capacity cannot change. */
 const remedies: Readonly<Record<string, string>> = {

@@ -1,6 +1,7 @@
 /** `aether tenant set|list|show|remove`. */
 import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
 import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/tenant/events";
+import { grantKeys } from "@aether/core/internal/workloads/tenant/grants";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
@@ -44,6 +45,9 @@ const policyFlags: FieldFlags<Policy> = {
   hosts: ["hosts", parseGrants((host) => host.toLowerCase())],
   ports: ["ports", parseGrants(parsePortRange)],
   networks: ["networks", parseGrants(String)],
+  capabilities: ["capabilities", parseGrants((name) => name.toUpperCase().replace(/^CAP_/, ""))],
+  devices: ["devices", parseGrants(String)],
+  sysctls: ["sysctls", parseGrants(String)],
   stay: ["stay", (text) => text === "on" || undefined],
 };
 /** Unlike a quota, a VLAN that is removed is stored as null. */
@@ -58,7 +62,7 @@ export const set: Run = (call, shell) =>
       ...withFlags(call, { vlan: before?.vlan ?? null }, Tenant.fields, vlanFlag),
       policy: withFlags(call, before?.policy ?? defaultPolicy, Policy.fields, policyFlags),
     };
-    const grants = (["hosts", "ports", "stay", "networks"] as const).filter((key) => body.policy?.[key] !== undefined);
+    const grants = grantKeys.filter((key) => body.policy?.[key] !== undefined);
     await requireFeatureLevel(api, 6, ...grants.map((key) => `--${key}`));
     const { changed } = await clientOf(api).tenants.set(name, { ...conditional(call, before), body });
     const tenant = await readTenant(api, name);
@@ -138,6 +142,7 @@ function tenantText({ name, version, used, quota, vlan, policy, workloads, peopl
     hosts: listText(policy.hosts ?? []),
     ports: listText((policy.ports ?? []).map(portRangeText)),
     networks: policy.networks?.join(", ") ?? "",
+    containers: [policy.capabilities, policy.devices, policy.sysctls].flatMap((some = []) => some).join(", "),
     stay: policy.stay === true ? "on" : "off",
     ungranted: ungranted.length === 0 ? "" : `${ungranted.join(", ")}: kept only while in use`,
   }).trimEnd();

@@ -49,7 +49,11 @@ export const fileEnvironment = (path: string, env: FileEnvironment["env"]): File
 
 export const withAbsolutePaths = (path: string, workload: ParsedWorkload): ParsedWorkload => ({
   ...workload,
-  sources: workload.sources.map(({ key, from, text }) => ({ key, from, text: from === "file" ? beside(path, text) : text })),
+  sources: workload.sources.map(({ key, from, text }) => ({
+    key,
+    from,
+    text: from === "file" || from === "build" ? beside(path, text) : text,
+  })),
 });
 
 export function faultsFailure(path: string, errors: readonly ConfigError[], page: string): Failure {

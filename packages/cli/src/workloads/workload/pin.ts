@@ -24,20 +24,24 @@ export async function pinnedSpec(
     uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
   const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
   const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
-    if (from === "file") return key === "artifact" ? withRunnable(file, text, processors, pinFile) : pinFile(text);
+    if (from === "file")
+      return key === "artifact" ? withRunnable(file, text, processors, pinFile) : withUploadFile(text, pinFile);
+    if (from === "build")
+      return pinFile(await (await import("../artifact/build-image.ts")).buildImage(text, file.build ?? {}, shell));
     if (from === "registry") return { reference: await (await import("../registry/pin-image.ts")).pinImage(text, shell.env) };
     return resolveArtifact(connection, text).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
       const other =
-        inferKind(file) === "container"
+        inferKind(file) === "container" && key === "image"
           ? `for Docker Hub's image, write docker.io/library/${text}`
           : "no file has that name either";
       throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
     });
   };
   const pinned: Pinned = {};
-  // Uploads take longest, so a wrong name is found before them.
-  for (const source of sources.toSorted((a, b) => Number(a.from === "file") - Number(b.from === "file")))
+  // Builds and uploads take longest, so a wrong name is found before them.
+  const isSlow = ({ from }: Source): number => Number(from === "file" || from === "build");
+  for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b)))
     Object.assign(pinned, { [source.key]: await pin(source) });
   const tenant = await ownTenant(connection.context);
   const { limitsRollouts, ...plain } = toSpec(file, pinned);

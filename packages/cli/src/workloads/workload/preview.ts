@@ -17,7 +17,10 @@ export interface Unpinned {
 }
 
 export function unpinned({ file, sources }: ParsedWorkload): Unpinned {
-  return { spec: toSpec(file, {}), sources: Object.fromEntries(sources.map(({ key, text }) => [key, text])) };
+  // The spec itself names the sources of assets.
+  const named = sources.filter(({ key }) => !key.startsWith("assets."));
+  const shown = named.map(({ key, from, text }) => [key, from === "build" ? `built from ${text}` : text]);
+  return { spec: toSpec(file, {}), sources: Object.fromEntries(shown) };
 }
 
 const valueCharsMax = 100;
@@ -32,6 +35,7 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
     "next run": next == null ? "" : `${momentText(next)} UTC`,
     before: spec.before?.join(", "),
     uses: template.uses?.join(", "),
+    "waits for": template.waitFor?.join(", "),
     ...more,
   };
   const lists = {
@@ -42,6 +46,7 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
       ({ name, path, sizeBytes, driver }) => `${name} ${placeText(path)}, ${bytesText(sizeBytes)}, ${driver}`,
     ),
     mounts: template.mounts.map(({ source, path, readOnly }) => `${source} at ${path}${readOnly ? ", read-only" : ""}`),
+    assets: (template.container?.assets ?? []).map(({ file, path }) => `${file.name} at ${path}`),
     backup: backup?.schedule === undefined ? [] : [`${backup.schedule.cron} (${backup.schedule.timeZone})`],
     ...Object.fromEntries(listChecks(template).map(([kind, check]) => [kind, [checkText(check)]])),
   };

@@ -28,6 +28,29 @@ const devicesText = ({ firmware, secureBoot, tpm, diskBus, nicModel, display }: 
     .filter((word) => word !== undefined)
     .join(", ");
 
+function containerText(container: NonNullable<Template["container"]>): string {
+  const {
+    workingDir,
+    readOnlyRoot,
+    dropCapabilities = [],
+    capabilities = [],
+    sysctls = {},
+    devices = [],
+    tmpfs = [],
+  } = container;
+  return [
+    workingDir === undefined ? [] : `in ${workingDir}`,
+    readOnlyRoot ? "read-only" : [],
+    dropCapabilities.map((name) => `without ${name}`),
+    capabilities.map((name) => `with ${name}`),
+    pairs(sysctls),
+    devices.map(({ source }) => `device ${source}`),
+    tmpfs.map(({ path }) => `tmpfs ${path}`),
+  ]
+    .flat()
+    .join(", ");
+}
+
 export const commandText = (words: readonly string[]): string =>
   words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" ");
 
@@ -53,7 +76,9 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
     artifact: template.unpack ? `${fileText(template.artifact)}, unpacked` : fileText(template.artifact),
     init: template.init && commandText(template.init.command),
     command: commandText(template.command),
+    args: commandText(template.container?.args ?? []),
     user: template.user,
+    container: template.container && containerText(template.container),
     resources: resourcesText(template.resources),
     placing: placing.flat().join(", "),
     tenant,

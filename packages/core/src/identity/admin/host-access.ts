@@ -4,20 +4,27 @@
 export const openLabel = "allow-member-access";
 export const isOpenLabel = (labels: Readonly<Record<string, string>> | undefined): boolean => labels?.[openLabel] === "yes";
 
+/** Every podman gives these, so naming one again after `drop_capabilities = ["ALL"]` gains nothing. */
+const usualCapabilities = "CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID".split(" ");
+export const isExtraCapability = (name: string): boolean => !usualCapabilities.includes(name);
+
 interface Reach {
   readonly kind: string;
   readonly user?: string;
   readonly mounts: readonly unknown[];
   readonly volumes: readonly { readonly location?: string }[];
+  readonly container?: { readonly capabilities?: readonly string[]; readonly devices?: readonly unknown[] };
 }
 
 /**
  * What of a template reaches beyond its own folders, or null. No list of harmless users and folders could be complete: any group may own a
  * disk or a socket, and any folder a script that root runs.
  */
-export function hostAccessOf({ kind, user, mounts, volumes }: Reach): string | null {
+export function hostAccessOf({ kind, user, mounts, volumes, container }: Reach): string | null {
   if (kind === "process" && user !== undefined) return "a process that names its user";
   if (mounts.length > 0) return "a mount of a node's folder";
+  if ((container?.devices ?? []).length > 0) return "a device of the node";
+  if (container?.capabilities?.some(isExtraCapability) === true) return "a further capability";
   return volumes.some(({ location }) => location !== undefined) ? "a volume with a location" : null;
 }
 

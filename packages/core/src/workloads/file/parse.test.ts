@@ -9,6 +9,7 @@ import { level6Keys } from "../spec/level6.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import { specOf } from "../spec/testing/specs.ts";
+import { containerSections } from "./container-keys.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { generatedMark, renderKeys } from "./reference.ts";
 import { headerOf, sectionsByName, topKeys, type Keys } from "./schema.ts";
@@ -276,7 +277,8 @@ describe("docs/reference/workload-toml.md", () => {
       "[readiness]": "[[ports]]\n",
       "[backup]": '[[volumes]]\nname = "a"\npath = "a"\nsize = "1GiB"\n',
     }[header];
-    const base = `${sleeper}${needed ?? ""}${header}\n${lines.join("")}`;
+    const isOfContainer = Object.keys(containerSections).map(headerOf).includes(header);
+    const base = `${isOfContainer ? 'image = "a"\n' : sleeper}${needed ?? ""}${header}\n${lines.join("")}`;
     for (const [name, { example, otherwise }] of Object.entries(keys)) {
       expect(errorsOf(`${header}\n${name} = ${example}`).join()).not.toMatch(/must be|TOML/);
       const [, literal] = /^`(.+?)`/.exec(otherwise ?? "") ?? [];

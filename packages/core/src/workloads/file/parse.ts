@@ -1,6 +1,7 @@
 /** Reads a workload file (docs/reference/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
 import type { Path } from "../../config/toml/positions.ts";
 import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
+import { containerFields } from "../spec/container-rules.ts";
 import { splitZone } from "../spec/cron.ts";
 import { deviceKeys } from "../spec/device-rules.ts";
 import { resolves } from "../spec/references.ts";
@@ -15,7 +16,8 @@ import { isName } from "./values.ts";
 /** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
 export interface Source {
   readonly key: keyof Pinned;
-  readonly from: "file" | "artifact" | "registry";
+  /** With "build", `text` is the folder to build, and the file's `[build]` says how. */
+  readonly from: "file" | "artifact" | "registry" | "build";
   readonly text: string;
 }
 
@@ -74,14 +76,18 @@ function collectSources(file: WorkloadFile, { isFile }: FileEnvironment): readon
   const named = [
     ...(["artifact", "image", "kernel", "initrd", "cdrom"] as const).map((key) => [key, file[key]] as const),
     ...(file.volumes ?? []).map(({ image }, at) => [`volumes.${at}.image`, image] as const),
+    ...(file.assets ?? []).map(({ source }, at) => [`assets.${at}.source`, source] as const),
   ];
-  return named.flatMap(([key, text]): Source[] => {
+  const context = file.build?.context;
+  const built: Source[] = context === undefined ? [] : [{ key: "image", from: "build", text: context }];
+  const others = named.flatMap(([key, text]): Source[] => {
     if (text === undefined) return [];
     if (/^[./~]/.test(text) || isFile(text)) return [{ key, text, from: "file" }];
     if (!text.includes("/")) return [{ key, text, from: "artifact" }];
     const isTag = key === "image" && inferKind(file) !== "vm" && !/\.(?:tar|tgz|gz)$/.test(text);
     return [{ key, text, from: isTag ? "registry" : "file" }];
   });
+  return [...built, ...others];
 }
 
 /** Checks the rules that need the file as it was written, because the stored spec no longer shows what they test. */
@@ -106,11 +112,16 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
     if (inferKind(file) !== "vm" && lacks(path, "volumes", at, "path"))
       reader.fault(["volumes", at, "path"], "path is missing", 'for example: path = "data"');
   }
+  if (file.build !== undefined && (file.image !== undefined || inferKind(file) !== "container"))
+    reader.fault(["build"], "[build] makes a container's image", `leave ${file.image === undefined ? "it" : "image"} out`);
   for (const { key, from, text } of sources) {
+    if (from === "build" && around.isFolder?.(text) === false)
+      reader.fault(["build", "context"], `there is no folder ${text}`, "write its path relative to the workload file");
     if (from !== "file" || around.isFile(text)) continue;
     const place = key.split(".").map((part) => (/^\d/.test(part) ? Number(part) : part));
     if (around.isFolder?.(text) !== true)
       reader.fault(place, `there is no file ${text}`, "write its path relative to the workload file");
+    else if (place[0] === "assets") continue;
     else if (key !== "artifact")
       reader.fault(place, `${text} is a folder`, `name one file; a process takes a folder as its artifact`);
     else if (file.unpack === false) reader.fault(["unpack"], "a folder is always unpacked", "leave unpack out");
@@ -123,6 +134,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
   }
   for (const [key, words = []] of Object.entries({
     command: file.command,
+    args: file.args,
     "init.command": file.init?.command,
     "health.command": file.health?.command,
     "readiness.command": file.readiness?.command,
@@ -145,7 +157,8 @@ const needsShell = /^[\w=:/.-]{0,200}\$[{(]?(?:PORT\b|AETHER_)\S*$/;
 function checkSpec({ file, sources }: ParsedWorkload, reader: WorkloadReader): void {
   const pinned = Object.fromEntries(sources.map(({ key }) => [key, { digest: `sha256:${"0".repeat(64)}`, name: `the ${key}` }]));
   const isLost = (key: keyof WorkloadFile): boolean => file[key] === undefined && reader.isBroken([key]);
-  const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);
+  const isKindInDoubt =
+    (["kind", "image", "artifact", "engine", "build"] as const).some(isLost) || reader.isBroken(["build", "context"]);
   const isCheckInDoubt = isLost("ports") || ["health", "readiness"].some((kind) => reader.isBroken([kind, "command"]));
   for (const { path, message, hint } of specFaults(toSpec(file, pinned))) {
     const place = locateKey(path, file);
@@ -160,6 +173,7 @@ function checkSpec({ file, sources }: ParsedWorkload, reader: WorkloadReader): v
 const keysOfFields: Readonly<Record<string, Path>> = {
   "schedule.timeZone": ["time_zone"],
   timeoutMs: ["timeout"],
+  waitFor: ["wait_for"],
   onSecretChange: ["on_secret_change"],
   "stop.graceMs": ["stop", "grace"],
   "restart.delayMaxMs": ["restart", "max_delay"],
@@ -174,5 +188,6 @@ const keysOfFields: Readonly<Record<string, Path>> = {
 
 function locateKey(field: Path, file: WorkloadFile): Path {
   const path = field[0] === "template" ? field.slice(1) : field;
+  if (path[0] === "container") return [containerFields[path[1] as keyof typeof containerFields], ...path.slice(2)];
   return keysOfFields[path.join(".")] ?? (path[0] === "vm" ? [machineKeyIn(file) ?? "kind"] : path);
 }

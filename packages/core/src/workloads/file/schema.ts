@@ -21,6 +21,7 @@ import {
   Name,
 } from "../spec/spec.ts";
 import { healthSection, readinessSection } from "./check-sections.ts";
+import { containerKeys, containerSections } from "./container-keys.ts";
 import { networkSection } from "./network-section.ts";
 import * as is from "./values.ts";
 
@@ -41,7 +42,12 @@ const withSecrets = <A>(plain: Key<A>): Key<A> => ({ ...plain, secret: true, ref
 
 export const runKeys = {
   name: key(is.name, '"web"', "the file's name", "A file with the name of an existing workload updates it."),
-  kind: key(is.oneOf(Kind), '"container"', "vm with a machine's key, container with `image`, else process", "How it runs."),
+  kind: key(
+    is.oneOf(Kind),
+    '"container"',
+    "vm with a machine's key, container with `image` or `[build]`, else process",
+    "How it runs.",
+  ),
   type: key(
     is.oneOf(WorkloadType),
     '"job"',
@@ -88,6 +94,12 @@ export const runKeys = {
     '["db"]',
     "none",
     "Services that it reaches at their [lasting addresses](../guides/delivery/names.md#lasting-addresses).",
+  ),
+  wait_for: key(
+    is.names(Name, 32),
+    '["db"]',
+    "all of `uses`, for up to 30 s",
+    "Those of `uses` that must have a ready instance before each start, for up to 10 minutes.",
   ),
   dns: key(
     is.truth,
@@ -162,7 +174,7 @@ export const machineKeys = {
   ),
 };
 
-export const topKeys = { ...runKeys, ...placingKeys, ...machineKeys };
+export const topKeys = { ...runKeys, ...placingKeys, ...containerKeys, ...machineKeys };
 
 const port = is.whole(1, 65_535);
 const inside = "In a process's working folder; absolute in a container or machine.";
@@ -272,6 +284,7 @@ export const sections = {
       read_only: key(is.truth, "true", "false", "Refuses writes."),
     },
   },
+  ...containerSections,
   health: healthSection,
   readiness: readinessSection,
   restart: {

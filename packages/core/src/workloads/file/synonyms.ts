@@ -9,7 +9,11 @@ import { moveUp } from "./slipped-keys.ts";
 /** In lower case, without `_` and `-`. */
 const theirNames: Readonly<Record<string, string>> = {
   environment: "env",
-  command: "cmd args entrypoint test",
+  command: "cmd entrypoint test",
+  capabilities: "capadd",
+  drop_capabilities: "capdrop",
+  working_dir: "workdir",
+  read_only_root: "readonlyrootfilesystem readonlyrootfs",
   replicas: "count instances scale",
   schedule: "cron crons periodic",
   health: "healthcheck check livenessprobe liveness",
@@ -39,7 +43,7 @@ const advice: Readonly<Record<string, string>> = {
   terminationgraceperiodseconds: "write grace in [stop]",
   stopsignal: "write signal in [stop]",
   killsignal: "write signal in [stop]",
-  build: "Aether builds no images; build it, and name its archive or tag in image",
+  privileged: "name what it needs in capabilities and [[devices]]",
   networks: "leave it out, and name the services that it talks to in uses",
   secrets: "write ${secrets:NAME} in [environment] or [[files]]",
 };

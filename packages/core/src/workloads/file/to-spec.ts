@@ -17,6 +17,7 @@ export interface Pinned {
   readonly initrd?: Artifact;
   readonly cdrom?: Artifact;
   readonly [ofVolume: `volumes.${number}.image`]: Artifact;
+  readonly [ofAsset: `assets.${number}.source`]: Artifact;
 }
 
 const MiB = 2 ** 20;
@@ -30,7 +31,7 @@ const defaults = {
 export const machineKeyIn = (file: WorkloadFile): string | undefined =>
   [...Object.keys(machineKeys), "cloud_init", "network"].find((key) => key in file);
 export const inferKind = (file: WorkloadFile): Template["kind"] => {
-  const withoutMachineKey = file.image === undefined ? "process" : "container";
+  const withoutMachineKey = (file.image ?? file.build) === undefined ? "process" : "container";
   return file.kind ?? (machineKeyIn(file) === undefined ? withoutMachineKey : "vm");
 };
 
@@ -113,10 +114,37 @@ function buildTemplate(file: WorkloadFile, pinned: Pinned, isJob: boolean): Temp
     ...(stay && { stay }),
     ...given({ whenCutOff: file.when_cut_off }),
     ...((file.uses ?? []).length > 0 && { uses: [...new Set(file.uses)] }),
+    ...(file.wait_for && { waitFor: [...new Set(file.wait_for)] }),
     ...(file.dns === false && { dns: false }),
     ...(file.user !== undefined && { user: file.user }),
     ...vm,
+    ...buildContainer(file, pinned),
   };
+}
+
+/** A default is not stored, so a file that spells it out needs no feature level 6. */
+function buildContainer(file: WorkloadFile, pinned: Pinned): Pick<Template, "container"> {
+  const filled = <T extends object>(some: T | undefined) => (Object.keys(some ?? {}).length > 0 ? some : undefined);
+  const container = given({
+    args: filled(file.args),
+    workingDir: file.working_dir,
+    readOnlyRoot: file.read_only_root === true ? (true as const) : undefined,
+    capabilities: filled(file.capabilities),
+    dropCapabilities: filled(file.drop_capabilities),
+    sysctls: filled(file.sysctls),
+    devices: filled(file.devices)?.map(({ source = "", path = source, read_only: readOnly = false }) => ({
+      source,
+      path,
+      readOnly,
+    })),
+    tmpfs: filled(file.tmpfs)?.map(({ path = "", size }) => ({ path, ...given({ sizeBytes: size }) })),
+    assets: filled(file.assets)?.map(({ source = "", path = "", mode = 0o644 }, at) => ({
+      file: pinned[`assets.${at}.source`] ?? { digest: "", name: source },
+      path,
+      mode,
+    })),
+  });
+  return given({ container: filled(container) });
 }
 
 function buildCheck(

@@ -101,10 +101,11 @@ export const locations = value(
   "a path, or a list of at most 16",
 );
 
-export const headers = value(
-  Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int]), text(4_096), String)),
-  "a table of texts",
-);
+/** A whole number counts as its digits. */
+export const textTable = (item: Schema.Codec<string>, rule: string) =>
+  value(Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int]), item, String)), rule);
+
+export const headers = textTable(text(4_096), "a table of texts");
 
 export const variables = value(
   Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int, Schema.Boolean]), text(32_768), String)),

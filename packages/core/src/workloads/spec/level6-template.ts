@@ -1,4 +1,5 @@
 /** The keys of level 6 that an agent must know (see `level6.ts`). Agents load this file, so it imports nothing of Effect. */
+import { containerFields } from "./container-rules.ts";
 import type { Template } from "./spec.ts";
 
 const templateKeys: Readonly<Record<string, (template: Template) => boolean>> = {
@@ -23,6 +24,11 @@ const templateKeys: Readonly<Record<string, (template: Template) => boolean>> = 
   "replicate_every on qcow2 or lvm": ({ volumes }) =>
     volumes.some(({ driver, replication }) => replication !== undefined && (driver === "qcow2" || driver === "lvm")),
   "a volume without a path": ({ volumes }) => volumes.some(({ path }) => path === ""),
+  wait_for: ({ waitFor }) => waitFor !== undefined,
+  "a variable with . or - in its name": ({ environment }) => Object.keys(environment).some((name) => /[.-]/.test(name)),
+  ...Object.fromEntries(
+    Object.entries(containerFields).map(([field, key]) => [key, ({ container = {} }: Template) => field in container]),
+  ),
 };
 
 export const level6AgentKeys = (template: Template): readonly string[] =>

@@ -1,5 +1,6 @@
 /** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md). */
 import { level6AgentKeys } from "./level6-template.ts";
+import { devicePaths, extraCapabilities } from "./privileges.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
@@ -19,6 +20,8 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
       // An older agent answers that it does not know this need, and so names the key.
       ...level6AgentKeys(template).map((key) => `level-6:${key}`),
       ...mounts.map(({ source }) => `folder:${source}`),
+      ...devicePaths(template).map((path) => `device:${path}`),
+      ...extraCapabilities(template).map((name) => `capability:${name}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...(vm?.firmware === undefined ? [] : [vm.secureBoot === true ? "secure-boot" : "uefi"]),
       ...(vm?.tpm === undefined ? [] : ["tpm"]),

@@ -3,6 +3,7 @@ import type { Fault } from "../../config/toml/file.ts";
 import { parseSecretReference } from "../../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, listChecks } from "./checks.ts";
+import { containerFaults } from "./container-rules.ts";
 import { deviceFaults } from "./device-rules.ts";
 import { firmwarePath } from "./firmware.ts";
 import { isSingleton, needsLease } from "./lease.ts";
@@ -32,6 +33,8 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
     unpackFaults,
     machineFaults,
     deviceFaults,
+    containerFaults,
+    waitFaults,
     portFaults,
     pathFaults,
     textFaults,
@@ -126,6 +129,11 @@ function* initFaults({ kind, command, init }: Template): Faults {
   yield* nulFaults(["init"], [...init.command, init.creates].join(""));
 }
 
+function* waitFaults({ waitFor = [], uses = [] }: Template): Faults {
+  for (const name of waitFor.filter((each) => !uses.includes(each)))
+    yield fault(["waitFor"], `it waits for ${name}, which it does not use`, `add ${name} to uses`);
+}
+
 function* machineFaults({ vm, mounts, ports, resources }: Template): Faults {
   if (vm === undefined) return;
   const isFirecracker = vm.engine === "firecracker";
@@ -164,13 +172,15 @@ const isPlainPart = (part: string): boolean => /^(?!\.\.?$)[^/\p{Cc}]+$/u.test(p
 const isRelative = (path: string): boolean => path.split("/").every(isPlainPart);
 const isAbsolute = (path: string): boolean => path.startsWith("/") && isRelative(path.slice(1));
 
-function* pathFaults({ kind, artifact, files, volumes, mounts, vm }: Template): Faults {
+function* pathFaults({ kind, artifact, files, volumes, mounts, vm, container }: Template): Faults {
+  const { assets = [], tmpfs = [] } = (kind === "container" && container) || {};
   const taken = artifact === undefined ? [] : [artifact.name];
   const [isSafe, hint] =
     kind === "process"
       ? [isRelative, 'write a path inside the working folder, without "..", such as "data/app"']
       : [isAbsolute, 'write an absolute path without "..", such as "/srv/app"'];
-  for (const [list, items] of Object.entries({ files, volumes, mounts })) {
+  for (const [list, items] of Object.entries({ files, volumes, mounts, assets, tmpfs })) {
+    const field = list === "assets" || list === "tmpfs" ? ["container", list] : [list];
     for (const [at, { path }] of items.entries()) {
       const isVmVolume = kind === "vm" && list === "volumes";
       const isFirmwareState = path === firmwarePath && (vm?.firmware ?? vm?.tpm) !== undefined;
@@ -181,9 +191,9 @@ function* pathFaults({ kind, artifact, files, volumes, mounts, vm }: Template): 
       // Mount points may nest. A process's files and links cannot.
       const clash = taken.find((other) => other === path || ((kind === "process" || list === "files") && nests(other)));
       if (!isRootDisk && !isSafe(path))
-        yield fault([list, at, "path"], `a ${kind} cannot have the path ${JSON.stringify(path)}`, hint);
+        yield fault([...field, at, "path"], `a ${kind} cannot have the path ${JSON.stringify(path)}`, hint);
       else if (clash === undefined) taken.push(path);
-      else yield fault([list, at, "path"], `the path collides with ${JSON.stringify(clash)}`, "give each its own path");
+      else yield fault([...field, at, "path"], `the path collides with ${JSON.stringify(clash)}`, "give each its own path");
     }
   }
   for (const [at, { source }] of mounts.entries()) {
@@ -197,7 +207,9 @@ function* pathFaults({ kind, artifact, files, volumes, mounts, vm }: Template): 
 }
 
 function* textFaults(template: Template): Faults {
-  const { command, environment, files, vm } = template;
+  const { kind: runtime, command, environment, files, vm } = template;
+  // A shell passes on no other names. No shell stands in front of a container.
+  const variableName = runtime === "container" ? /^(?!__proto__$)[A-Za-z_][\w.-]{0,254}$/ : /^(?!__proto__$)[A-Za-z_]\w{0,254}$/;
   yield* nulFaults(["command"], command.join(""));
   for (const [kind, check] of listChecks(template)) {
     yield* nulFaults([kind, "command"], check.command?.join(""));
@@ -209,7 +221,7 @@ function* textFaults(template: Template): Faults {
   for (const [at, { content }] of files.entries()) yield* secretFaults(["files", at, "content"], content);
   for (const [name, value] of Object.entries(environment)) {
     const path = ["environment", name];
-    if (!/^(?!__proto__$)[A-Za-z_]\w{0,254}$/.test(name))
+    if (!variableName.test(name))
       yield fault(path, "this is no name of a variable", "write letters, digits and _, no digit first");
     yield* nulFaults(path, value);
     yield* secretFaults(path, value);

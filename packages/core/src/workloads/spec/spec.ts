@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema";
 import { GroupName, LabelKey, Labels } from "../../kernel/labels.ts";
 import { between, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 import { BackupPolicy, SecretReference } from "./backup.ts";
+import { containerSettings } from "./container.ts";
 
 const optional = Schema.optionalKey;
 const dayMs = 86_400_000;
@@ -186,8 +187,11 @@ export const Template = Schema.Struct({
   /** An instance never moves, and needs no lease. */
   stay: optional(Schema.Literal(true)),
   vm: optional(Machine),
+  container: optional(containerSettings(ArtifactFile)),
   /** Services whose addresses stand in the environment. Feature level 4. */
   uses: optional(listOf(Name, 32)),
+  /** Those of `uses` that a start waits for. Absent: all, for a short time. Feature level 6. */
+  waitFor: optional(listOf(Name, 32)),
   /** It keeps the node's own resolvers. Feature level 4. */
   dns: optional(Schema.Literal(false)),
 });

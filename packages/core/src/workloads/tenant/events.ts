@@ -2,6 +2,7 @@ import * as Schema from "effect/Schema";
 import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching } from "../../kernel/fields.ts";
+import { Capability, DevicePath, SysctlName } from "../spec/container.ts";
 import { Kind, Name } from "../spec/spec.ts";
 
 const limit = Schema.optionalKey(Index);
@@ -30,6 +31,10 @@ export const Policy = Schema.Struct({
   ports: Schema.optionalKey(listOf(PortRange, 64)),
   stay: Schema.optionalKey(Schema.Literal(true)),
   networks: Schema.optionalKey(listOf(Name, 64)),
+  // Feature level 6: see policy.ts.
+  capabilities: Schema.optionalKey(listOf(Capability, 48)),
+  devices: Schema.optionalKey(listOf(DevicePath, 64)),
+  sysctls: Schema.optionalKey(listOf(SysctlName, 64)),
 });
 export type Policy = typeof Policy.Type;
 

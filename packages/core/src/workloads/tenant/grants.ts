@@ -25,8 +25,8 @@ interface Claim {
 
 /** Below this feature level no policy can hold a grant, so no grant is required. */
 export const grantsFeatureLevel = 6;
-export const hasGrants = ({ policy }: Tenant): boolean =>
-  (policy?.hosts ?? policy?.ports ?? policy?.stay ?? policy?.networks) !== undefined;
+export const grantKeys = ["hosts", "ports", "stay", "networks", "capabilities", "devices", "sysctls"] as const;
+export const hasGrants = ({ policy }: Tenant): boolean => grantKeys.some((key) => policy?.[key] !== undefined);
 
 /**
  * Refuses a tenant's workload that claims what the policy does not grant. A workload keeps the claims that it already has, from before
@@ -73,7 +73,7 @@ export function grantsRefusal(world: World, id: string, tenant: Tenant): Rejecti
   if (!isInForce(world))
     return reject(
       "feature_level",
-      `hosts, ports and stay need feature level ${grantsFeatureLevel}`,
+      `grants such as hosts, ports and stay need feature level ${grantsFeatureLevel}`,
       "see: aether cluster upgrade --help",
     );
   const { hosts = [], ports = [] } = tenant.policy ?? {};

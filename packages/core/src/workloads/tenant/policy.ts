@@ -6,6 +6,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import type { PlacementRow } from "../placement/state.ts";
+import { devicePaths, extraCapabilities } from "../spec/privileges.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import type { Storage } from "../spec/storage.ts";
 import type { Policy } from "./events.ts";
@@ -50,12 +51,25 @@ export const execRefusal = (world: World, caller: Pick<Identity, "name">, placem
 export const isolationRefusal = (world: World, caller: Pick<Identity, "name">, template: Template): Rejection | null =>
   refusal(world, caller, (policy) => isolationFaults(policy, template));
 
-const isolationFaults = ({ kinds }: Policy, { kind, mounts, user, volumes }: Template): readonly string[] => [
-  ...(kinds.includes(kind) ? [] : [`the kind ${kind}`]),
+const isolationFaults = (policy: Policy, { kind, mounts, user, volumes, ...others }: Template): readonly string[] => [
+  ...privilegeFaults(policy, others),
+  ...(policy.kinds.includes(kind) ? [] : [`the kind ${kind}`]),
   ...(mounts.length === 0 ? [] : ["mounts of a node's folders"]),
   ...(volumes.some(({ driver }) => driver === "nfs") ? ["a volume that names an NFS server"] : []),
   ...(kind === "process" && user !== undefined ? ["a process that names its user"] : []),
 ];
+
+const privilegeFaults = (
+  { capabilities, devices, sysctls }: Policy,
+  template: Pick<Template, "container">,
+): readonly string[] => [
+  ...beyond(capabilities, extraCapabilities(template)).map((name) => `the capability ${name}`),
+  ...beyond(devices, devicePaths(template)).map((path) => `the device ${path}`),
+  ...beyond(sysctls, Object.keys(template.container?.sysctls ?? {})).map((name) => `the sysctl ${name}`),
+];
+
+const beyond = (granted: readonly string[] | undefined, asked: readonly string[]): readonly string[] =>
+  asked.filter((each) => granted?.includes(each) !== true);
 
 function refusal(
   world: World,

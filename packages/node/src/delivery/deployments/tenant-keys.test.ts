@@ -44,7 +44,11 @@ beforeEach(() => {
 describe("the keys of files", () => {
   const volume = (keys = "") => `volumes = [{ name = "data", path = "data", size = "1GiB"${keys} }]`;
   const backup = (keys: string) => `${volume()}\nbackup = { password = "\${secrets:p}", ${keys} }`;
+  const container = (keys: string) => service(`image = "registry.test/a@sha256:${"0".repeat(64)}"\n${keys}`);
   const restricted: Readonly<Record<string, string>> = {
+    "workload.capabilities": container('capabilities = ["NET_ADMIN"]'),
+    "workload.sysctls": container('sysctls = { "net.core.somaxconn" = 9 }'),
+    "devices.source": container('devices = [{ source = "/dev/net/tun" }]'),
     "workload.kind": service('kind = "vm"\nimage = "debian"').replace('command = ["shop"]', ""),
     "workload.pool": service('pool = "gpu"'),
     "workload.priority": service("priority = 51"),
@@ -100,6 +104,14 @@ describe("the keys of files", () => {
 
   it.each(Object.entries(restricted))("refuse %s", (keys, text) => {
     expect(deploy(text), keys).toMatch(/^forbidden/);
+  });
+
+  it("give a container the capabilities, devices and sysctls that are granted, and no others", () => {
+    grant({ capabilities: ["NET_ADMIN"], devices: ["/dev/net/tun"], sysctls: ["net.core.somaxconn"] });
+    for (const key of ["workload.capabilities", "workload.sysctls", "devices.source"])
+      expect(deploy(restricted[key] ?? "")).toBe("accepted");
+    const others = 'capabilities = ["CHOWN", "SYS_ADMIN"]\ndevices = [{ source = "/dev/sda", path = "/dev/net/tun" }]';
+    expect(deploy(container(others))).toMatch(/may not use the capability SYS_ADMIN, or the device \/dev\/sda/);
   });
 
   it.each(["stay = true", fixed(15_433)])("refuse in a job what they refuse in a service: %s", (keys) => {

@@ -5,15 +5,33 @@ import type { Task } from "../../workloads/runtime/runtime.ts";
 import { emptyView, nextView } from "../../link/view.ts";
 import { NodeNames } from "./node-names.ts";
 
-it("below feature level 6 a task waits for no lasting address, and none takes the name of a host that it knows", async () => {
-  const names = new NodeNames({
+const namesWith = (now: () => number) =>
+  new NodeNames({
     folder: { path: "/nowhere" } as AgentFolder,
     key: "key",
     log: { info: () => undefined, warn: () => undefined },
-    clock: { now: () => 0, after: () => () => undefined },
+    clock: { now, after: () => () => undefined },
     launcher: { locate: () => expect.unreachable() },
     supervisor: () => ({ recordOf: () => undefined, tasks: [] }),
   });
+
+it("a task waits long for the services of wait_for, and not for the others that it uses", () => {
+  let now = 0;
+  const names = namesWith(() => now);
+  const awaited = (id: string, waitFor?: readonly string[]) => {
+    const { template } = specOf({}, { uses: ["cache", "db"], ...(waitFor && { waitFor }) });
+    return names.awaitedBy({ id, workload: "web", tenant: null, template } as Task);
+  };
+  const all = () => [awaited("a"), awaited("b", ["db"]), awaited("c", [])];
+  expect(all()).toEqual(["cache", "db", undefined]);
+  now = 599_000;
+  expect(all()).toEqual([undefined, "db", undefined]);
+  now = 600_000;
+  expect(all()).toEqual([undefined, undefined, undefined]);
+});
+
+it("below feature level 6 a task waits for no lasting address, and none takes the name of a host that it knows", async () => {
+  const names = namesWith(() => 0);
   const db = { node: "a1", pool: "default", host: "127.0.0.1", ports: [{ name: "sql", protocol: "tcp", port: 5_432 }] };
   names.directory.take({ whole: true, things: { "endpoint/db.0.a": db }, removed: [] });
   const task = {

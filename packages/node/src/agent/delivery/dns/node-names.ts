@@ -34,8 +34,8 @@ interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<Check
   readonly allowsUnconfined?: () => boolean;
 }
 
-/** How long a start waits for a used service. Both waits must end: services may use each other, and one without ports never gets an address. */
-const waitMsMax = { instance: 30_000, address: 2_000 };
+/** How long a start waits for a used service. All waits must end: services may use each other, and one without ports never gets an address. */
+const waitMsMax = { named: 600_000, instance: 30_000, address: 2_000 };
 /** With less of its lease left, the node counts as cut off. A lease is normally renewed when about 10 s are left. */
 const leaseLeftMsMin = 6_000;
 
@@ -114,7 +114,7 @@ export class NodeNames {
    */
   awaitedBy({ id, workload, tenant, template }: Task): string | undefined {
     const { directory } = this;
-    const absent = template.uses?.find(
+    const absent = (template.waitFor ?? template.uses)?.find(
       (service) =>
         ![workload, serviceOfWorkload(workload)].includes(service) && directory.instancesOf(service, tenant).length === 0,
     );
@@ -124,7 +124,8 @@ export class NodeNames {
     const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
     this.#waitingSince.set(id, since);
     // A missing address is worth the long wait only to a workload that has it in its command or variables.
-    const limitMs = absent !== undefined || template.references ? waitMsMax.instance : waitMsMax.address;
+    const usualMs = absent !== undefined || template.references ? waitMsMax.instance : waitMsMax.address;
+    const limitMs = template.waitFor?.includes(awaited) === true ? waitMsMax.named : usualMs;
     return this.#o.clock.now() - since < limitMs ? awaited : undefined;
   }
 

@@ -86,6 +86,7 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
   const [first = "", second = ""] = what.split(/[:/]/);
   switch (kind) {
     case "level-6":
+    case "capability":
       return null;
     case "program":
       return lackOfProgram(what);
@@ -109,6 +110,8 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
     }
     case "folder":
       return (await stat(what).catch(() => null))?.isDirectory() === true ? null : `there is no folder ${what}`;
+    case "device":
+      return (await stat(what).catch(() => null)) === null ? `there is no device ${what}` : null;
     case "secret":
       return readSecret(what) === "" ? `the file secrets/${what} is empty` : null;
     case "port": {

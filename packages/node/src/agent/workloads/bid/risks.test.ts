@@ -22,7 +22,12 @@ describe("a member's node", () => {
   const asRoot = process.getuid?.() === 0 ? ["root", "0", "root:54322"] : [];
   const mounts = ["/", "/proc", machine, join(memberFolder, "keys"), join(machine, "link")];
 
-  it.each([...[member, ...asRoot].map((user) => ({ user })), ...mounts.map(mounting)])(
+  const privileged = [
+    { capabilities: ["SYS_ADMIN"] },
+    { devices: [{ source: "/dev/sda", path: "/dev/sda", readOnly: true }] },
+  ].map((container) => ({ kind: "container", container }) as const);
+
+  it.each([...[member, ...asRoot].map((user) => ({ user })), ...mounts.map(mounting), ...privileged])(
     "refuses what could read the cluster secret, unless an operator allows it: %#",
     async (template) => {
       expect(await findRefusal(template)).toMatch(

@@ -62,8 +62,10 @@ export class Risks {
 
   /** How meeting this need could give a workload the secrets of the member on this machine, as the subject of a sentence; or null. */
   async #wayToMember(need: string): Promise<string | null> {
-    const [{ memberFolder }, [, kind, what = ""]] = [this.#p, /^(user|folder|driver):(.*)$/s.exec(need) ?? []];
+    const [{ memberFolder }, [, kind, what = ""]] = [this.#p, /^(user|folder|driver|device|capability):(.*)$/s.exec(need) ?? []];
     if (memberFolder === undefined || kind === undefined || isOpenLabel(this.#p.labels())) return null;
+    // No list of harmless ones could be complete: a device may be a link to a disk, and kernels add to what a capability allows.
+    if (kind === "device" || kind === "capability") return `the ${kind} ${what}`;
     if (trustInView(this.#p.things?.() ?? {}).policy !== null && isHostNeed(need))
       return `with signers, any ${kind === "user" ? "named user" : kind === "folder" ? "mount" : "volume with a location"}`;
     if (kind === "driver") return null;

@@ -74,7 +74,10 @@ export class Site extends Market {
     const around = { env: {}, isFile: () => false, readText: () => "" };
     const parsed = parseBlueprint(text.startsWith("name") ? text : `name = "shop"\n${text}`, around, choices);
     if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
-    const declared = parsed.ok.services.map((each) => declaredService(each, toSpec(each.workload.file, {})));
+    const pinned = (reference = "") => (reference.includes("@sha256:") ? { image: { reference } } : {});
+    const declared = parsed.ok.services.map((each) =>
+      declaredService(each, toSpec(each.workload.file, pinned(each.workload.file.image))),
+    );
     const jobs = parsed.ok.jobs?.map((each) => declaredJob(each, toSpec(each.workload.file, {})));
     return { type: "DeployApplication", id: parsed.ok.name, services: declared, ...(jobs && { jobs }), ...fields };
   }

@@ -24,7 +24,7 @@ export async function environmentOptions(task: Task, { environment }: Inputs, fi
   await removeSecrets(task);
   const [options, lines] = [[`--env-file=${file}`], [] as string[]];
   for (const [name, value] of Object.entries(environment)) {
-    if (!/^[A-Za-z_]\w*$/.test(name)) throw new Error(`${name} cannot name a variable; use letters, digits and _`);
+    if (!/^[A-Za-z_][\w.-]*$/.test(name)) throw new Error(`${name} cannot name a variable; use letters, digits and _`);
     if (value.includes("\0")) throw new Error(`the variable ${name} holds a zero byte; pass it as a file`);
     // podman takes no empty secret.
     if (value === "" || (!isSecret(task, name) && !/[\r\n]/.test(value) && Buffer.byteLength(value) <= lineBytesMax)) {

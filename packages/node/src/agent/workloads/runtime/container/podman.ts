@@ -7,8 +7,10 @@ import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
 import { startCommand } from "../init.ts";
 import { runPath } from "../launcher.ts";
+import { fillCommand } from "../references.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
+import { assetPath } from "./assets.ts";
 
 export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
 
@@ -60,6 +62,29 @@ export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
       return bind(source, volume.path, ...label, ...owner, ...(volume.readOnly ? ["ro=true"] : []));
     }),
     ...mounts.map(({ source, path, readOnly }) => bind(source, path, `ro=${readOnly}`)),
+    ...containerOptions(task),
+  ];
+}
+
+/** What follows the image. */
+export const taskArguments = (task: Task): readonly string[] => fillCommand(task, task.template.container?.args ?? []);
+
+function containerOptions(task: Task): readonly string[] {
+  const { container = {}, resources } = task.template;
+  const { workingDir, readOnlyRoot, dropCapabilities = [], capabilities = [], sysctls = {} } = container;
+  const { devices = [], tmpfs = [], assets = [] } = container;
+  return [
+    ...(workingDir === undefined ? [] : [`--workdir=${workingDir}`]),
+    ...(readOnlyRoot ? ["--read-only"] : []),
+    ...dropCapabilities.map((name) => `--cap-drop=${name}`),
+    ...capabilities.map((name) => `--cap-add=${name}`),
+    ...Object.entries(sysctls).map(([name, value]) => `--sysctl=${name}=${value}`),
+    ...devices.map(({ source, path, readOnly }) => `--device=${source}:${path}:${readOnly ? "r" : "rw"}`),
+    // podman would fill it with what the image has there, and give it that folder's mode.
+    ...tmpfs.map(({ path, sizeBytes = resources.memoryBytes }) =>
+      ["--mount=type=tmpfs", csvField(`target=${path}`), `tmpfs-size=${sizeBytes}`, "tmpfs-mode=1777", "notmpcopyup"].join(","),
+    ),
+    ...assets.map(({ path }, at) => bind(assetPath(task, at), path, "ro=true", "relabel=private")),
   ];
 }
 
@@ -72,8 +97,10 @@ function isEmpty(folder: string): boolean {
   }
 }
 
-/** podman reads the value as one line of CSV. */
+/** podman reads the value of `--mount` as one line of CSV. */
+const csvField = (field: string): string => `"${field.replaceAll('"', '""')}"`;
+
 function bind(source: string, path: string, ...options: readonly string[]): string {
   const places = [`source=${source}`, `target=${path.startsWith("/") ? "" : "/"}${path}`];
-  return ["--mount=type=bind", ...places.map((field) => `"${field.replaceAll('"', '""')}"`), ...options].join(",");
+  return ["--mount=type=bind", ...places.map(csvField), ...options].join(",");
 }

@@ -18,11 +18,12 @@ import { sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
 import { lastWords, failureMessage, runTool, tolerate, toolEnvironment } from "../tool.ts";
+import { prepareAssets } from "./assets.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { macAddress } from "../mac-address.ts";
 import { Networks } from "./networks.ts";
-import { commonOptions, containerName, limitOptions, pidFile, podman, taskOptions } from "./podman.ts";
+import { commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
 
 type Place = Pick<Task, "id" | "folder">;
@@ -71,6 +72,7 @@ export class ContainerRuntime implements Runtime {
 
   async prepare(task: Task, signal: AbortSignal): Promise<void> {
     await this.loadImage(task, signal);
+    await prepareAssets(task, signal);
     await this.#networks.options(task);
   }
 
@@ -84,7 +86,12 @@ export class ContainerRuntime implements Runtime {
       ...taskOptions(task, inputs),
     ];
     const run = async () =>
-      this.#run(task, task.template.resources, [...options, await this.#images.idOf(task)], hasSecretVariables(task));
+      this.#run(
+        task,
+        task.template.resources,
+        [...options, await this.#images.idOf(task), ...taskArguments(task)],
+        hasSecretVariables(task),
+      );
     // If the image has been removed behind the agent's back, it is fetched again for one more try.
     await run().catch(async (error: unknown) => {
       if (!(await this.#images.forgetIfGone(task))) throw error;

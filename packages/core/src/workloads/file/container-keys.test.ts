@@ -1,0 +1,88 @@
+import { expect, it } from "vitest";
+import { hostAccessOf } from "../../identity/admin/host-access.ts";
+import { artifactsOf } from "../spec/artifacts.ts";
+import { level6Keys } from "../spec/level6.ts";
+import { requiredCapabilities } from "../spec/needs.ts";
+import { parseWorkloadFile } from "./parse.ts";
+import { toSpec } from "./to-spec.ts";
+
+const image = 'image = "registry.test/web:1"\n';
+const around = {
+  env: {},
+  isFile: (path: string) => path === "./start.sh",
+  isFolder: (path: string) => path === "./html",
+  readText: () => "",
+};
+
+function read(text: string) {
+  const parsed = parseWorkloadFile(text, around, "web");
+  if ("errors" in parsed) throw new Error(parsed.errors.map(({ line, message }) => `${line}: ${message}`).join("\n"));
+  const { file, sources } = parsed.ok;
+  return { sources, spec: toSpec(file, Object.fromEntries(sources.map(({ key, text: name }) => [key, { digest: key, name }]))) };
+}
+
+it.each([
+  ["args", 'args = ["-v"]'],
+  ["working_dir", 'working_dir = "/srv"'],
+  ["read_only_root", "read_only_root = true"],
+  ["capabilities", 'capabilities = ["NET_ADMIN"]'],
+  ["drop_capabilities", 'drop_capabilities = ["ALL"]'],
+  ["sysctls", 'sysctls = { "net.core.somaxconn" = 1024 }'],
+  ["devices", 'devices = [{ source = "/dev/net/tun" }]'],
+  ["tmpfs", 'tmpfs = [{ path = "/cache" }]'],
+  ["assets", 'assets = [{ source = "./html", path = "/www" }]'],
+  ["wait_for", "wait_for = []"],
+  ["a variable with . or - in its name", 'environment = { "discovery.type" = "single-node" }'],
+])("older members and agents refuse %s by name", (key, text) => {
+  const { spec } = read(image + text);
+  expect(level6Keys(spec)).toEqual([key]);
+  expect(requiredCapabilities(spec.template, undefined)).toContain(`level-6:${key}`);
+});
+
+it("a file that spells out the defaults gives the spec of earlier releases", () => {
+  const defaults = "args = []\nread_only_root = false\ncapabilities = []\nsysctls = {}\ndevices = []\ntmpfs = []\nassets = []";
+  expect(read(image + defaults)).toEqual(read(image));
+});
+
+it("a node is asked for devices and further capabilities, which reach beyond the container", () => {
+  const accessOf = (text: string) => {
+    const { template } = read(image + text).spec;
+    return [hostAccessOf(template), ...requiredCapabilities(template, undefined).filter((need) => /^(?:cap|dev)/.test(need))];
+  };
+  expect(accessOf('capabilities = ["CHOWN", "SYS_ADMIN"]')).toEqual(["a further capability", "capability:SYS_ADMIN"]);
+  expect(accessOf('devices = [{ source = "/dev/sda", path = "/dev/null" }]')).toEqual([
+    "a device of the node",
+    "device:/dev/sda",
+  ]);
+  expect(accessOf('drop_capabilities = ["ALL"]\ncapabilities = ["CHOWN"]')).toEqual([null]);
+});
+
+it("a node fetches the built image and the assets", () => {
+  const assets = 'assets = [{ source = "./html", path = "/www" }, { source = "./start.sh", path = "/www/start", mode = "755" }]';
+  const { sources, spec } = read(`build.context = "./html"\n${assets}`);
+  expect(sources.map(({ from }) => from)).toEqual(["build", "file", "file"]);
+  expect(spec.template.kind).toBe("container");
+  expect(artifactsOf(spec.template).map(({ digest }) => digest)).toEqual(["image", "assets.0.source", "assets.1.source"]);
+});
+
+it.each([
+  ['command = ["a"]\nargs = ["b"]', "only a container has args"],
+  ['command = ["a"]\nenvironment = { "a.b" = "" }', "this is no name of a variable"],
+  [`${image}args = ["b"]\ncommand = ["a"]`, "command replaces the image's entrypoint"],
+  [`${image}working_dir = "srv"`, "working_dir is no absolute path"],
+  [`${image}capabilities = ["ALL"]`, "capabilities must be"],
+  [`${image}drop_capabilities = ["KILL"]\ncapabilities = ["KILL"]`, "KILL is both added and dropped"],
+  [`${image}sysctls = { "vm.max_map_count" = 1 }`, "a container cannot have its own vm.max_map_count"],
+  [`${image}sysctls = { "net.a=1,vm.b" = 1 }`, "a container cannot have its own"],
+  [`${image}devices = [{ source = "/dev/../etc" }]`, "source must be a path below /dev"],
+  [`${image}devices = [{ source = "/dev/null:/dev/a" }]`, "source must be a path below /dev"],
+  [`${image}tmpfs = [{ path = "/a", size = "1GiB" }]`, "a tmpfs is part of the instance's memory"],
+  [`${image}tmpfs = [{ path = "/a" }]\nassets = [{ source = "./html", path = "/a" }]`, "the path collides"],
+  [`${image}assets = [{ source = "./html", path = "/a/../b" }]`, "a container cannot have the path"],
+  [`${image}assets = [{ source = "./lost", path = "/a" }]`, "there is no file ./lost"],
+  [`${image}build.context = "./html"`, "[build] makes a container's image"],
+  ['cpu = 1\nbuild.context = "./lost"', "there is no folder ./lost"],
+  [`${image}wait_for = ["db"]`, "it waits for db, which it does not use"],
+])("refuses %j", (text, message) => {
+  expect(() => read(text)).toThrow(`2: ${message}`);
+});

@@ -1,0 +1,52 @@
+/** What a container's own settings must keep to. Paths are fields of the template. */
+import type { Fault } from "../../config/toml/file.ts";
+import type { Template } from "./spec.ts";
+
+/** The fields of `container`, with their keys in the file. */
+export const containerFields = {
+  args: "args",
+  workingDir: "working_dir",
+  readOnlyRoot: "read_only_root",
+  capabilities: "capabilities",
+  dropCapabilities: "drop_capabilities",
+  sysctls: "sysctls",
+  devices: "devices",
+  tmpfs: "tmpfs",
+  assets: "assets",
+} as const;
+
+/** These belong to the container's network and IPC namespaces. Any other would change the whole node. */
+const namespaced =
+  /^(?=.{1,128}$)(?:(?:net|fs\.mqueue)(?:\.[\w-]+)+|kernel\.(?:sem|msg(?:max|mnb|mni)|shm(?:all|max|mni|_rmid_forced)))$/;
+
+export function* containerFaults({ kind, command, resources, container }: Template): Iterable<Fault> {
+  if (container === undefined) return;
+  const fault = (path: Fault["path"], message: string, hint: string): Fault => ({ path: ["container", ...path], message, hint });
+  if (kind !== "container") {
+    for (const [field, key] of Object.entries(containerFields).filter(([each]) => each in container))
+      yield fault([field], `only a container has ${key}`, key === "args" ? "add them to command" : "leave it out");
+    return;
+  }
+  const { args, workingDir = "/", capabilities = [], dropCapabilities = [], sysctls = {}, tmpfs = [] } = container;
+  if (args !== undefined && command.length > 0)
+    yield fault(
+      ["args"],
+      "command replaces the image's entrypoint, for which args are",
+      "add them to command, or leave that out",
+    );
+  if ([...(args ?? []), workingDir].some((word) => word.includes("\0")))
+    yield fault([args ? "args" : "workingDir"], "a program cannot be given a NUL character", "leave it out");
+  if (!workingDir.startsWith("/")) yield fault(["workingDir"], "working_dir is no absolute path", 'for example: "/srv/app"');
+  for (const name of capabilities.filter((each) => dropCapabilities.includes(each)))
+    yield fault(["dropCapabilities"], `${name} is both added and dropped`, "keep one of the two");
+  for (const name of Object.keys(sysctls).filter((each) => !namespaced.test(each)))
+    yield fault(
+      ["sysctls", name],
+      `a container cannot have its own ${name}`,
+      "set it on the node; a container has net.*, fs.mqueue.*, kernel.shm*, kernel.msg* and kernel.sem",
+    );
+  // Its pages count as the instance's memory, which quotas and auctions know.
+  for (const [at, { sizeBytes = 0 }] of tmpfs.entries())
+    if (sizeBytes > resources.memoryBytes && resources.memoryBytes > 0)
+      yield fault(["tmpfs", at, "size"], "a tmpfs is part of the instance's memory, and this one is larger", "raise memory");
+}
