@@ -6,11 +6,14 @@ const stalledRoundsMax = 5;
 /** Five minutes or more. */
 const awayRoundsMax = 120;
 const waitMs = 5_000;
+/** Each refusal costs a member a TLS handshake, and a whole fleet may be waiting for the same download slots. */
+const busyWaitMsMax = 30_000;
 
 export class Rounds {
   readonly #isPatient: boolean;
   #stalled = 0;
   #away = 0;
+  #busy = 0;
 
   /**
    * `isPatient`: the download waits out a network outage. Operations need that, because one node's failure stops them, whereas an instance
@@ -27,6 +30,8 @@ export class Rounds {
     if (isAway) this.#away += 1;
     else if (!hasProgressed && !isBusy) this.#stalled += 1;
     if (this.#stalled >= stalledRoundsMax || this.#away >= awayRoundsMax) return null;
-    return Math.random() * (isBusy || isAway ? waitMs : backoffMs(200, this.#stalled));
+    if (hasProgressed) this.#busy = 0;
+    if (isBusy) return Math.random() * backoffMs(waitMs, this.#busy++, busyWaitMsMax);
+    return Math.random() * (isAway ? waitMs : backoffMs(200, this.#stalled));
   }
 }
