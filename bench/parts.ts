@@ -3,6 +3,7 @@ import { measureAgents } from "./agents/measure.ts";
 import { measureAuctions } from "./auctions/measure.ts";
 import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
+import { step } from "./agents/meters.ts";
 import { measureArchive } from "./bundles/archive.ts";
 import { measurePulls } from "./bundles/pulls.ts";
 import { measureClouds } from "./clouds.ts";
@@ -191,7 +192,7 @@ export const parts: readonly Part[] = [
     minutes: 12,
     quickMinutes: 1.5,
     scene: null,
-    measure: async (stage) => ({ archive: await measureArchive(stage), pulls: await measurePulls(stage) }),
+    measure: async (stage) => ({ archive: await step("the archive", measureArchive(stage)), pulls: await measurePulls(stage) }),
   }),
   part({
     name: "deploy",

@@ -10,6 +10,7 @@ import type { ArchiveFigures, Phases } from "./tables.ts";
 
 const dist = join(import.meta.dirname, "../../packages/cli/dist");
 const files = 12;
+const roundsMax = 3;
 
 const byHand: Phases<string> = {
   build: "tar -cf - data | zstd -q > out/role.tar.zst; sha256sum out/role.tar.zst > out/sum; sync out/*",
@@ -23,8 +24,9 @@ const ours: Phases<string> = {
   stage: `AETHER_ROOT="$PWD/out" "$NODE" "$DIST/aetherd.js" bundle stage out/big-1.role --signers signers`,
 };
 
-export async function measureArchive({ options: { quick } }: Stage): Promise<ArchiveFigures> {
-  const [folder, fileMiB, rounds] = [mkdtempSync(join(tmpdir(), "aether-bench-role-")), quick ? 16 : 256, quick ? 1 : 3];
+export async function measureArchive({ options }: Stage): Promise<ArchiveFigures> {
+  const [fileMiB, rounds] = options.quick ? [16, 1] : [256, Math.min(options.rounds, roundsMax)];
+  const folder = mkdtempSync(join(tmpdir(), "aether-bench-role-"));
   const env = { ...process.env, XDG_CACHE_HOME: folder, NODE: process.execPath, DIST: dist };
   const time = async (script: string) => {
     await promisify(execFile)("/usr/bin/time", ["-f", "%e %U %S %M", "-o", "took", "sh", "-ec", script], { cwd: folder, env });

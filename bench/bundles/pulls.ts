@@ -3,8 +3,9 @@
  * code. Only the launcher is simulated: it verifies each blob and drops it, since the agents share one process and one disk.
  */
 import { randomBytes } from "node:crypto";
-import { Readable } from "node:stream";
-import { finished } from "node:stream/promises";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { IncomingMessage } from "node:http";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { openHttpsApi } from "@aether/cli/internal/base/context/https-api";
 import { pushBundle } from "@aether/cli/internal/bundles/depot/push-bundle";
 import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
@@ -13,6 +14,7 @@ import { listBlobs } from "@aether/core/internal/bundles/format/role-index";
 import { SetSigners } from "@aether/core/internal/identity/signature/commands";
 import { makeKey } from "@aether/core/internal/identity/signature/testing/keys";
 import { FirstPull } from "@aether/node/internal/agent/bundles/depot/first-pull";
+import { openOffer } from "@aether/node/internal/agent/bundles/depot/member-source";
 import { RoleHost, type RunOptions } from "@aether/node/internal/agent/bundles/depot/role-host";
 import { nameBundle, type LauncherResult } from "@aether/node/internal/agent/bundles/launcher/events";
 import type { Installed } from "@aether/node/internal/agent/bundles/launcher/state";
@@ -22,9 +24,10 @@ import { makeTestBundle } from "@aether/node/internal/host/role-bundle/testing/t
 import { verifiedBlob } from "@aether/node/internal/host/role-bundle/verified";
 import { idlePorts } from "@aether/node/internal/testing/test-agent";
 import type { AetherCluster } from "../aether-cluster.ts";
+import { inTurn } from "../agents/dial-turns.ts";
 import { Fleet, type Equip } from "../agents/fleet.ts";
 import { spentOn } from "../agents/meters.ts";
-import { pause, type Stage } from "../stage.ts";
+import { pause, report, type Stage } from "../stage.ts";
 import { highest, quantile } from "../statistics.ts";
 
 export interface PullFigures {
@@ -36,15 +39,20 @@ export interface PullFigures {
   readonly ms: number;
   /** Of all members. */
   readonly cpuMs: number;
+  /** Of the one process that plays all agents. */
+  readonly agentsCpuMs: number;
   readonly elections: number;
   readonly leasesLapsed: number;
   /** Attempts that failed, and were repeated. */
   readonly failures: number;
+  /** Requests that a busy member turned away. */
+  readonly refusals: number;
   /** Of a client that writes all the while. */
   readonly commitMs: { readonly p50: number; readonly slowest: number };
 }
 
 const pullMsMax = 30 * 60_000;
+const responses = "http.client.response.finish";
 
 /** All bytes cross this machine's loopback, so the bundle is small. It keeps all download slots of the members busy to the end. */
 export async function measurePulls(
@@ -57,7 +65,10 @@ export async function measurePulls(
     makeKey("bench"),
     new AbortController(),
   ];
-  const counts = { failures: 0 };
+  const counts = { failures: 0, refusals: 0 };
+  const onResponse = (message: unknown): void => {
+    if ((message as { response: IncomingMessage }).response.statusCode === 429) counts.refusals++;
+  };
   const fleet: Fleet = new Fleet(
     cluster,
     operator,
@@ -67,14 +78,16 @@ export async function measurePulls(
   const sizes = [(mib - 2) * 2 ** 20, ...Array.from({ length: 16 }, () => 2 ** 17)];
   const files = Object.fromEntries(sizes.map((bytes, at) => [`file-${at}`, randomBytes(bytes)]));
   const bundle = makeTestBundle({ components: [{ kind: "files", files }], signWith: key });
+  subscribe(responses, onResponse);
   try {
     await fleet.submit(SetSigners.of("current", { policy: { signers: [key.signer], threshold: 1 } }));
     // They wait for their role, so the push starts them all at the same moment.
     await fleet.add(agents, { [roleLabel]: bundle.index.role });
-    const [before, probe, began] = [await fleet.leader(), await cluster.probe(50), performance.now()];
+    const [before, probe, began] = [await fleet.leader(), await cluster.probe(250), performance.now()];
     try {
       await push(cluster, operator, bundle);
-      const { ms, cpuMs } = await spentOn(cluster.pids, () => awaitInstalled(fleet, agents));
+      const own = () => spentOn([process.pid], () => awaitInstalled(fleet, agents));
+      const { ms, cpuMs, result } = await spentOn(cluster.pids, own);
       const commits = probe.samples.map(({ asked, acknowledged }) => acknowledged - asked);
       return {
         agents,
@@ -82,15 +95,17 @@ export async function measurePulls(
         blobs: listBlobs(bundle.index).length,
         ms,
         cpuMs,
+        agentsCpuMs: result.cpuMs,
         elections: (await fleet.leader()).term - before.term,
         leasesLapsed: fleet.hosts.filter((host) => host.lapsed(began)).length,
-        failures: counts.failures,
+        ...counts,
         commitMs: { p50: quantile(commits, 0.5), slowest: highest(commits) },
       };
     } finally {
       await probe.stop();
     }
   } finally {
+    unsubscribe(responses, onResponse);
     stopping.abort();
     fleet.stop();
     await stage.end(cluster);
@@ -109,8 +124,12 @@ async function push(
 }
 
 async function awaitInstalled(fleet: Fleet, agents: number): Promise<void> {
-  for (const until = performance.now() + pullMsMax; performance.now() < until; await pause(500))
-    if ((await fleet.read<RoleBundleSummary>(0, "/v1/role-bundles/gnb")).nodes === agents) return;
+  for (let polls = 0, until = performance.now() + pullMsMax; performance.now() < until; await pause(1_000)) {
+    // A poll that fails must not end the run: what stalls a member shows in the figures.
+    const { nodes } = await fleet.read<RoleBundleSummary>(0, "/v1/role-bundles/gnb").catch(() => ({ nodes: NaN }));
+    if (nodes === agents) return;
+    if (polls++ % 15 === 0) report(`${nodes} of ${agents} agents have their role`);
+  }
   throw new Error("not all agents have installed their role");
 }
 
@@ -119,13 +138,18 @@ const equipWithPull =
   (node, identity, key) => {
     const { clock, log, version } = idlePorts();
     const access = () => ({ ...identity, key, addresses: fleet().addresses });
+    const host = new DisklessHost({ node, clock, signal, version, access, root: "/nonexistent", program: ["false"] });
+    host.open = async (offer, own) => {
+      await new Promise<void>((resolve) => inTurn(resolve));
+      return openOffer(offer, access, own);
+    };
     const pull = new FirstPull({
       node,
       clock,
       signal,
       refusal: null,
       log: { ...log, warn: () => void counts.failures++ },
-      host: new DisklessHost({ node, clock, signal, version, access, root: "/nonexistent", program: ["false"] }),
+      host,
       onChange: () =>
         fleet()
           .hosts.find(({ name }) => name === node)
@@ -143,7 +167,8 @@ class DisklessHost extends RoleHost {
   override async run({ verb, source, onEvent }: RunOptions): Promise<LauncherResult> {
     if (source === undefined) throw new Error("a first pull has a source");
     const { id, index } = source;
-    if (verb === "stage") for (const blob of listBlobs(index)) await finished(Readable.from(verifiedBlob(source, blob)).resume());
+    // A chunk in each turn: loopback would fill a turn with seconds of hashing for all agents, and hold up their heartbeats.
+    if (verb === "stage") for (const blob of listBlobs(index)) for await (const _ of verifiedBlob(source, blob)) await nextTurn();
     else {
       for (const { kind } of index.components) onEvent?.({ type: "verified", kind });
       this.#installed = { format: 1, run: "", at: 0, id, index, inputs: {} };

@@ -50,6 +50,15 @@ export function bundlesBlock({ archive: { dataMiB, ours, byHand }, pulls }: Bund
   return [targetsTable(goals), markdown([titles, ...rows]), ...(pulls ? [formatPulls(pulls)] : [])].join("\n\n");
 }
 
-const formatPulls = ({ agents, bytes, ms, cpuMs, failures, commitMs }: PullFigures): string =>
-  `${agents} agents pulled ${fixed(bytes / 2 ** 20, 0)} MiB each in ${fixed(ms / 1_000, 1)} s, with ${failures} repeated attempts. ` +
-  `The members took ${fixed(cpuMs / 1_000, 1)} s of CPU, and the slowest commit meanwhile ${fixed(commitMs.slowest, 0)} ms.`;
+function formatPulls({ agents, bytes, blobs, ms, cpuMs, agentsCpuMs, failures, refusals, commitMs }: PullFigures): string {
+  return markdown([
+    [`${agents} agents pull ${fixed(bytes / 2 ** 20, 0)} MiB each, in ${blobs} blobs`, ""],
+    ["until all have their role, s", fixed(ms / 1_000, 1)],
+    ["CPU of the three members, s", fixed(cpuMs / 1_000, 1)],
+    ["CPU of the agents, s", fixed(agentsCpuMs / 1_000, 1)],
+    ["requests that a busy member refused", `${refusals}`],
+    ["attempts that failed", `${failures}`],
+    ["a commit meanwhile, median ms", fixed(commitMs.p50, 0)],
+    ["the slowest commit, ms", fixed(commitMs.slowest, 0)],
+  ]);
+}
