@@ -1,6 +1,7 @@
 /** Sends artifacts: to members and operators on the API, and to agents on their port. */
-import { createReadStream } from "node:fs";
+import { open } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { mayReadRoleBlob } from "@aether/core/internal/bundles/node-role/state";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
@@ -17,6 +18,7 @@ import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
 import { sendProblem } from "../../base/http/problem.ts";
 import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
 import type { ServeArtifact } from "../../cluster/agent-sessions/listener.ts";
+import { readInTurns } from "./read-in-turns.ts";
 import type { ArtifactService } from "./service.ts";
 import { SystemBlocks } from "./system-blocks.ts";
 
@@ -43,7 +45,11 @@ export async function sendArtifact(
       "accept-ranges": "bytes",
       ...(range && { "content-range": `bytes ${start}-${end}/${bytes}` }),
     });
-    await pipeline(createReadStream(service.folder.fileOf(digest), { start, end }), res).catch(() => res.destroy());
+    await open(service.folder.fileOf(digest))
+      .then((file) =>
+        pipeline(Readable.from(readInTurns(file, start, end), { objectMode: false }), res).finally(() => file.close()),
+      )
+      .catch(() => res.destroy());
   }
   service.recheck(digest);
 }
