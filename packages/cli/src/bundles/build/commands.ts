@@ -7,7 +7,8 @@ export const buildCommand: CommandSpec = {
   path: ["bundle", "build"],
   summary: "Make a role bundle: one file with all that a role needs",
   about:
-    "NAME.lock beside NAME.yaml pins every input. With it, each build gives the\nsame bytes. Downloads are kept in ~/.cache/aether/role-bundles, which you may\ndelete between builds.",
+    "NAME.lock beside NAME.yaml pins every input. With it, each build gives the\nsame bytes. " +
+    "Downloads are kept in ~/.cache/aether/role-bundles, which you may\ndelete between builds.",
   examples: [
     { line: "aether bundle build --spec gnb.yaml --key ~/.ssh/id_ed25519", about: "" },
     { line: "aether bundle build --spec roles --to dist --locked", about: "all of a folder" },

@@ -82,7 +82,8 @@ it("images are found in values, in subcharts with their parent's overrides, and 
     "core/Chart.yaml": "name: core\nappVersion: 2.0\ndependencies: [{name: db, alias: store}]",
     "core/values.yaml": `
 images: {repository: ghcr.io/team/, tags: {amf: "amf:1", init: "quay.io/other/init:2"}}
-web: {image: {repository: team/web, tag: ""}, sidecars: [{image: "team/side:3"}, {image: team/untagged}, {image: "REGISTRY/NAME:TAG"}, {image: "{{ .Values.x }}:1"}]}
+web: {image: {repository: team/web, tag: ""}, sidecars: [{image: "team/side:3"}, {image: team/untagged}, {image: "{{ .Values.x }}:1"}]}
+worker: {image: "REGISTRY/NAME:TAG"}
 store: {image: {repository: new/db}}`,
     "core/templates/job.yaml": '  - image: "team/job:4"\n  - image: {{ .Values.image }}',
     "core/templates/tests/probe.yaml": "  image: team/probe:5",
