@@ -12,14 +12,14 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 type Build = NonNullable<WorkloadFile["build"]>;
-type Surroundings = Pick<Shell, "env" | "err">;
+type Caller = Pick<Shell, "env" | "err">;
 
 /** By the command's shell, then by what was built. A plan and its release, and services with one context, share a build. */
-const archives = new WeakMap<Surroundings, Map<string, Promise<string>>>();
+const archives = new WeakMap<Caller, Map<string, Promise<string>>>();
 const folders: string[] = [];
 
 /** `context` is an absolute path. The archive lasts until this process ends. */
-export function buildImage(context: string, build: Build, shell: Surroundings): Promise<string> {
+export function buildImage(context: string, build: Build, shell: Caller): Promise<string> {
   const { dockerfile, target, platform, args = {} } = build;
   const options = [
     ...(dockerfile === undefined ? [] : [`--file=${resolve(context, dockerfile)}`]),
@@ -34,7 +34,7 @@ export function buildImage(context: string, build: Build, shell: Surroundings): 
   return archive;
 }
 
-async function buildAndSave(context: string, options: readonly string[], tag: string, shell: Surroundings): Promise<string> {
+async function buildAndSave(context: string, options: readonly string[], tag: string, shell: Caller): Promise<string> {
   const engine = await findEngine(shell);
   const run = async (verb: string, ...words: readonly string[]): Promise<void> => {
     if ((await runEngine(engine, [verb, ...words], shell.env, shell.err)) !== 0)
@@ -51,7 +51,7 @@ async function buildAndSave(context: string, options: readonly string[], tag: st
 }
 
 /** The first that works. Many computers have Docker's command and no daemon for it, or one that the user may not reach. */
-async function findEngine({ env }: Surroundings): Promise<string> {
+async function findEngine({ env }: Caller): Promise<string> {
   const chosen = env["AETHER_BUILD_ENGINE"] || undefined;
   const faults: string[] = [];
   for (const engine of chosen === undefined ? ["docker", "podman"] : [chosen]) {
