@@ -188,8 +188,8 @@ export const parts: readonly Part[] = [
   }),
   part({
     name: "bundles",
-    about: "a role bundle of 3 GiB beside tar, zstd and sha256sum; 300 agents pull one (needs zstd, GNU time, 12 GiB of disk)",
-    minutes: 12,
+    about: "a role bundle of 3 GiB beside tar, zstd and sha256sum; 300 agents pull 24 MiB (needs zstd, GNU time, 12 GiB of disk)",
+    minutes: 17,
     quickMinutes: 1.5,
     scene: null,
     measure: async (stage) => ({ archive: await step("the archive", measureArchive(stage)), pulls: await measurePulls(stage) }),

@@ -54,7 +54,7 @@ export interface PullFigures {
 const pullMsMax = 30 * 60_000;
 const responses = "http.client.response.finish";
 
-/** All bytes cross this machine's loopback, so the bundle is small. It keeps all download slots of the members busy to the end. */
+/** All bytes cross this machine's loopback, so the bundle is small. The agents still ask for more download slots than the members have. */
 export async function measurePulls(
   stage: Stage,
   { agents = stage.options.quick ? 30 : 300, mib = 24 } = {},
