@@ -45,13 +45,18 @@ export async function sendArtifact(
       "accept-ranges": "bytes",
       ...(range && { "content-range": `bytes ${start}-${end}/${bytes}` }),
     });
-    await open(service.folder.fileOf(digest))
-      .then((file) =>
-        pipeline(Readable.from(readInTurns(file, start, end), { objectMode: false }), res).finally(() => file.close()),
-      )
-      .catch(() => res.destroy());
+    await sendRange(service.folder.fileOf(digest), start, end, res).catch(() => res.destroy());
   }
   service.recheck(digest);
+}
+
+async function sendRange(path: string, start: number, end: number, res: ServerResponse): Promise<void> {
+  const file = await open(path);
+  try {
+    await pipeline(Readable.from(readInTurns(file, start, end), { objectMode: false }), res);
+  } finally {
+    await file.close();
+  }
 }
 
 /** Both ends included. Null for anything but one range of bytes, which a server may ignore (RFC 9110, 14.2). */
