@@ -120,7 +120,7 @@ export const suites: readonly Suite[] = [
   {
     name: "delivery",
     about: "deployments, routes, scaling and names on real clusters",
-    process: ["deploy", "ingress", "scaling", "discovery"].map((noun) => `packages/cli/src/delivery/${noun}`),
+    process: ["deploy", "compose", "ingress", "scaling", "discovery"].map((noun) => `packages/cli/src/delivery/${noun}`),
     covers: [...domains("delivery"), "docs/start/ship-a-service.md"],
   },
   {

@@ -63,6 +63,7 @@ export const tools: readonly Tool[] = [
   },
   { for: "IPMI", unpack: ["ipmitool", "openipmi"], withDependencies: true, folder: "aether-ipmi", path: ["usr/bin"] },
   { for: "DNS", apt: ["bind9-dnsutils"], unpack: ["bind9"], withDependencies: true, folder: "aether-bind9" },
+  { for: "Compose files, against Compose itself", conda: "docker-compose", folder: "aether-compose" },
   { for: "feeds of Consul", conda: "consul", folder: "aether-consul" },
   {
     for: "HAProxy, virtual addresses, ACME and HTTPS_PROXY",

@@ -51,10 +51,15 @@ describe("a file of the wrong kind", () => {
   it("is told from one with a stray key, and from another tool's", async () => {
     const stray = written("stray.toml", 'name = "shop"\ncommand = "ls"\n[[services]]\ncommand = "ls"\n');
     await expect(aether(`deploy ${stray}`)).rejects.toThrow("command belongs to a service");
-    await expect(aether(`deploy ${written("compose.yaml", "services:\n  web: {}\n")}`)).rejects.toMatchObject({
+    await expect(aether(`run ${written("compose.yaml", "services:\n  web: {}\n")}`)).rejects.toMatchObject({
       message: expect.stringContaining("is not TOML"),
-      hint: expect.stringContaining("docs/start/coming-from-compose-or-nomad.md"),
+      hint: expect.stringContaining("for a Compose file: aether deploy FILE"),
     });
+    await expect(aether(`deploy ${written("web.yaml", "apiVersion: v1\n")}`)).rejects.toThrow("coming-from-kubernetes.md");
+    await expect(aether(`deploy ${written("web.nomad", 'job "web" {}')}`)).rejects.toMatchObject({
+      hint: expect.stringContaining("docs/start/coming-from-nomad.md"),
+    });
+    await expect(aether(`deploy ${stray} --profile dev`)).rejects.toThrow("--profile is only for a Compose file");
   });
 });
 

@@ -1,4 +1,5 @@
 import type { Domain } from "../base/terminal/command.ts";
+import { importComposeCommand } from "./compose/commands.ts";
 import { deployCommands } from "./deploy/commands.ts";
 import { serviceCommands } from "./discovery/commands.ts";
 import { routeGroups, routeCommands } from "./ingress/commands.ts";
@@ -9,10 +10,11 @@ export const delivery: Domain = {
   groups: [
     { path: ["app"], summary: "Applications: their services, deployments and size" },
     { path: ["app", "deployment"], summary: "The record of each deployment" },
+    { path: ["import"], summary: "Convert the files of other tools" },
     ...routeGroups,
     { path: ["service"], summary: "How workloads are found: DNS names and addresses" },
     { path: ["service", "feed"], summary: "Copies of the services in a DNS zone or in Consul" },
   ],
-  commands: [...deployCommands, ...scalingCommands, ...routeCommands, ...serviceCommands],
+  commands: [...deployCommands, importComposeCommand, ...scalingCommands, ...routeCommands, ...serviceCommands],
   completion: { kinds: ["app", "workload"], load: () => import("./completion.ts") },
 };

@@ -28,12 +28,17 @@ export function detectKinds(text: string): readonly FileKind[] {
   return all.filter((kind) => kinds[kind].keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));
 }
 
+/** Earlier releases read a TOML file under any name. */
+export const isYaml = (path: string, text: string): boolean => /\.ya?ml$/i.test(path) && "fault" in parseTomlText(text);
+
 /** Throws only when the text has keys of exactly one kind, and that is another: a file with a stray key gets its own faults. */
 export function refuseOtherKind(path: string, text: string, wanted: FileKind): void {
   if (/\.(?:ya?ml|hcl|nomad)$/i.test(path) && "fault" in parseTomlText(text))
     throw usage(
       `${printable(path)} is not TOML, as a ${wanted} must be`,
-      "docs/start/coming-from-compose-or-nomad.md has the keys; for an example of an application: aether init",
+      /\.ya?ml$/i.test(path)
+        ? "for manifests see docs/start/coming-from-kubernetes.md; for a Compose file: aether deploy FILE"
+        : "docs/start/coming-from-nomad.md has the keys; for an example of an application: aether init",
     );
   const [only, second] = detectKinds(text);
   if (only === undefined || second !== undefined || only === wanted) return;

@@ -1,6 +1,7 @@
 /** `aether init`, `aether deploy` and `aether app …`, as data. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
 import { allOutputs, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { composeFlags } from "../compose/commands.ts";
 
 export const blueprintDefault = "blueprint.toml";
 
@@ -56,13 +57,20 @@ export const deployCommands: readonly CommandSpec[] = [
       { line: "aether deploy", about: "the blueprint.toml of this folder" },
       { line: "aether deploy blueprint.toml --strategy canary", about: "5%, 25%, 50%, 100%" },
       { line: "aether deploy blueprint.toml --dry-run", about: "check it; show the plan" },
+      { line: "aether deploy compose.yaml", about: "a Compose project" },
     ],
     args: [
-      { name: "file", about: `the blueprint (${blueprintDefault}); - for standard input`, optional: true, completion: "file" },
+      {
+        name: "file",
+        about: `a blueprint (${blueprintDefault}) or Compose file; - for standard input`,
+        optional: true,
+        completion: "file",
+      },
     ],
     flags: [
       { name: "strategy", kind: "text", placeholder: "NAME", about: strategies.join(", "), completion: strategies },
       { name: "stage", kind: "text", placeholder: "NAME", about: "apply the blueprint's [stages.NAME]" },
+      ...composeFlags,
       { name: "replace", kind: "switch", about: "first roll back what is under way" },
       { name: "force", kind: "switch", about: "also release services that have not changed" },
       { name: "dry-run", kind: "switch", about: "upload and change nothing" },

@@ -9,10 +9,12 @@ import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { composeFlags } from "../compose/commands.ts";
+import type { ComposeBlueprint } from "../compose/deploy.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
-import { refuseOtherKind } from "../../base/terminal/file-kind.ts";
+import { isYaml, refuseOtherKind } from "../../base/terminal/file-kind.ts";
 import { currentSpelling } from "../../base/terminal/old-spellings.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -45,6 +47,7 @@ export const run: Run = async (call, shell) => {
     // What would be refused is refused before anything is uploaded.
     const planned = await submit(blueprint, connection, call, shell, true);
     const preview = buildPreview(blueprint, planned);
+    if (!isDry && "storeSecrets" in blueprint) await blueprint.storeSecrets(connection.api);
     const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
     await checkAgents({ connection, call, shell }, planned);
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
@@ -68,7 +71,7 @@ export const run: Run = async (call, shell) => {
 
 const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
 
-export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
+export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint | ComposeBlueprint> {
   const [path, stage] = [blueprintPath(call), call.text("stage")];
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
@@ -78,10 +81,13 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
     : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
   const hint =
     verb === undefined
-      ? "name a blueprint, or write an example: aether init"
+      ? "name a blueprint or a Compose file, or write an example: aether init"
       : `did you mean: aether ${currentSpelling(`deploy ${verb}`)}`;
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
+  if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeBlueprint(call, shell, { stage, strategy });
+  const stray = composeFlags.find((flag) => call.command.flags.includes(flag) && call.texts(flag.name).length > 0);
+  if (stray !== undefined) throw usage(`--${stray.name} is only for a Compose file`, "a blueprint has stages: --stage NAME");
   refuseOtherKind(path, text, "blueprint");
   const parsed = parseBlueprint(text, fileEnvironment(path, shell.env), { stage, strategy });
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/blueprint-toml.md");

@@ -225,9 +225,10 @@ it("numbers may be quoted, and times compound", () => {
   expect(read(`${small}[deployment]\nmax_error_rate = "0.02"\nhold = "1m30s"`)).toEqual(plain);
 });
 
-it("the example for users of Compose and Nomad is valid", () => {
-  const page = readFileSync(join(root, "docs/start/coming-from-compose-or-nomad.md"), "utf8");
-  expect(read(/```toml\n(.*?)```/s.exec(page)?.[1] ?? "").services).toHaveLength(2);
+it.each(["nomad", "kubernetes"])("the example for those who come from %s is valid", (tool) => {
+  const page = readFileSync(join(root, `docs/start/coming-from-${tool}.md`), "utf8");
+  const { services } = read(/```toml\n(.*?)```/s.exec(page)?.[1] ?? "");
+  expect(services).toMatchObject([{ name: "web", settings: { instances: 3 }, workload: { warnings: [] } }]);
 });
 
 describe("docs/reference/blueprint-toml.md", () => {

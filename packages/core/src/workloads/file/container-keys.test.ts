@@ -32,6 +32,7 @@ it.each([
   ["tmpfs", 'tmpfs = [{ path = "/cache" }]'],
   ["assets", 'assets = [{ source = "./html", path = "/www" }]'],
   ["wait_for", "wait_for = []"],
+  ["host_aliases", 'uses = ["a"]\nhost_aliases = { my_db = "a" }'],
   ["a variable with . or - in its name", 'environment = { "discovery.type" = "single-node" }'],
 ])("older members and agents refuse %s by name", (key, text) => {
   const { spec } = read(image + text);
@@ -82,6 +83,8 @@ it.each([
   [`${image}assets = [{ source = "./lost", path = "/a" }]`, "there is no file ./lost"],
   [`${image}build.context = "./html"`, "[build] makes a container's image"],
   ['cpu = 1\nbuild.context = "./lost"', "there is no folder ./lost"],
+  [`${image}host_aliases = { a = "db" }`, "a stands for db, which it does not use"],
+  [`${image}host_aliases = { "a\\nb" = "db" }\nuses = ["db"]`, "this cannot be a further name"],
   [`${image}wait_for = ["db"]`, "it waits for db, which it does not use"],
 ])("refuses %j", (text, message) => {
   expect(() => read(text)).toThrow(`2: ${message}`);

@@ -54,6 +54,21 @@ export class EnvFiles {
     return Object.fromEntries([...this.#values].map(([name, value]) => [name, written(value)]));
   }
 
+  /** As Compose has them, for which a reference is plain text. */
+  get plainVariables(): Record<string, string> {
+    return Object.fromEntries([...this.#values].map(([name, value]) => [name, value.replaceAll(referenceMark, "${")]));
+  }
+
+  /** Fills the variables into a text of a Compose file. `owner` names the text in faults and warnings. */
+  expand(text: string, owner: string): string | Omit<EnvFileFault, "line"> {
+    try {
+      return this.#expand(text, owner).replaceAll(referenceMark, "${");
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error;
+      return { message: error.message, hint: error.hint };
+    }
+  }
+
   /** `text` has LF line ends. Returns the first fault. */
   read(text: string): EnvFileFault | undefined {
     const lineAt = (at: number): number => text.slice(0, at).split("\n").length;

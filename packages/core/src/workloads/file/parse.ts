@@ -188,6 +188,7 @@ const keysOfFields: Readonly<Record<string, Path>> = {
 
 function locateKey(field: Path, file: WorkloadFile): Path {
   const path = field[0] === "template" ? field.slice(1) : field;
+  if (path[0] === "hostAliases") return ["host_aliases", ...path.slice(1)];
   if (path[0] === "container") return [containerFields[path[1] as keyof typeof containerFields], ...path.slice(2)];
   return keysOfFields[path.join(".")] ?? (path[0] === "vm" ? [machineKeyIn(file) ?? "kind"] : path);
 }

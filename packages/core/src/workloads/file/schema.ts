@@ -101,6 +101,12 @@ export const runKeys = {
     "all of `uses`, for up to 30 s",
     "Those of `uses` that must have a ready instance before each start, for up to 10 minutes.",
   ),
+  host_aliases: key(
+    is.textTable(Name, "a table of names of services"),
+    '{ db = "shop-db" }',
+    "none",
+    "Further host names for services of `uses`.",
+  ),
   dns: key(
     is.truth,
     "false",

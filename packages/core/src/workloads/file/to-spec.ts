@@ -115,6 +115,7 @@ function buildTemplate(file: WorkloadFile, pinned: Pinned, isJob: boolean): Temp
     ...given({ whenCutOff: file.when_cut_off }),
     ...((file.uses ?? []).length > 0 && { uses: [...new Set(file.uses)] }),
     ...(file.wait_for && { waitFor: [...new Set(file.wait_for)] }),
+    ...(Object.keys(file.host_aliases ?? {}).length > 0 && given({ hostAliases: file.host_aliases })),
     ...(file.dns === false && { dns: false }),
     ...(file.user !== undefined && { user: file.user }),
     ...vm,

@@ -24,6 +24,7 @@ const templateKeys: Readonly<Record<string, (template: Template) => boolean>> = 
   "replicate_every on qcow2 or lvm": ({ volumes }) =>
     volumes.some(({ driver, replication }) => replication !== undefined && (driver === "qcow2" || driver === "lvm")),
   "a volume without a path": ({ volumes }) => volumes.some(({ path }) => path === ""),
+  host_aliases: ({ hostAliases }) => hostAliases !== undefined,
   wait_for: ({ waitFor }) => waitFor !== undefined,
   "a variable with . or - in its name": ({ environment }) => Object.keys(environment).some((name) => /[.-]/.test(name)),
   ...Object.fromEntries(

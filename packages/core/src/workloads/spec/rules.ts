@@ -34,7 +34,7 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
     machineFaults,
     deviceFaults,
     containerFaults,
-    waitFaults,
+    usesFaults,
     portFaults,
     pathFaults,
     textFaults,
@@ -129,7 +129,13 @@ function* initFaults({ kind, command, init }: Template): Faults {
   yield* nulFaults(["init"], [...init.command, init.creates].join(""));
 }
 
-function* waitFaults({ waitFor = [], uses = [] }: Template): Faults {
+function* usesFaults({ waitFor = [], hostAliases = {}, uses = [] }: Template): Faults {
+  for (const [alias, name] of Object.entries(hostAliases)) {
+    const path = ["hostAliases", alias];
+    if (!/^(?!localhost$|__proto__$)\w[\w.-]{0,252}$/i.test(alias))
+      yield fault(path, "this cannot be a further name of a host", "write letters, digits and _ . -");
+    else if (!uses.includes(name)) yield fault(path, `${alias} stands for ${name}, which it does not use`, `add ${name} to uses`);
+  }
   for (const name of waitFor.filter((each) => !uses.includes(each)))
     yield fault(["waitFor"], `it waits for ${name}, which it does not use`, `add ${name} to uses`);
 }

@@ -192,6 +192,8 @@ export const Template = Schema.Struct({
   uses: optional(listOf(Name, 32)),
   /** Those of `uses` that a start waits for. Absent: all, for a short time. Feature level 6. */
   waitFor: optional(listOf(Name, 32)),
+  /** Further names in its /etc/hosts, each for one of `uses`. Feature level 6. */
+  hostAliases: optional(Schema.Record(Schema.String, Name)),
   /** It keeps the node's own resolvers. Feature level 4. */
   dns: optional(Schema.Literal(false)),
 });

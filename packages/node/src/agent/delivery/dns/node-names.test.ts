@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { emptyView, nextView } from "../../link/view.ts";
-import { NodeNames } from "./node-names.ts";
+import { hostNames, NodeNames } from "./node-names.ts";
 
 const namesWith = (now: () => number) =>
   new NodeNames({
@@ -14,6 +14,11 @@ const namesWith = (now: () => number) =>
     launcher: { locate: () => expect.unreachable() },
     supervisor: () => ({ recordOf: () => undefined, tasks: [] }),
   });
+
+it("an alias has its service's address, if that has one", () => {
+  const names = hostNames({ "shop-db": "240.0.0.1", localhost: "240.0.0.2" }, { db: "shop-db", my_cache: "cache" });
+  expect(names).toEqual({ "shop-db": "240.0.0.1", db: "240.0.0.1" });
+});
 
 it("a task waits long for the services of wait_for, and not for the others that it uses", () => {
   let now = 0;

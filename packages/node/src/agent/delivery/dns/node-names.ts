@@ -39,6 +39,16 @@ const waitMsMax = { named: 600_000, instance: 30_000, address: 2_000 };
 /** With less of its lease left, the node counts as cut off. A lease is normally renewed when about 10 s are left. */
 const leaseLeftMsMin = 6_000;
 
+/** The entries of a task's /etc/hosts. `addresses`: of each service that it reaches by name. */
+export function hostNames(addresses: Readonly<Record<string, string>>, aliases: Readonly<Record<string, string>> = {}) {
+  const further = Object.entries(aliases).flatMap(([alias, service]) =>
+    Object.hasOwn(addresses, service) ? [[alias, addresses[service] ?? ""] as const] : [],
+  );
+  // A service named "localhost" must not replace the loopback's entry.
+  const { localhost: _localhost, ...names } = { ...addresses, ...Object.fromEntries(further) };
+  return names;
+}
+
 export class NodeNames {
   readonly directory: Directory;
   readonly #resolver: NodeResolver;
@@ -177,8 +187,7 @@ export class NodeNames {
       serviceAddresses,
       serviceVariables: Object.fromEntries(variables),
     };
-    // A service named "localhost" must not replace the loopback's entry.
-    const { localhost: _localhost, ...names } = hosts;
+    const names = hostNames(hosts, task.template.hostAliases);
     return task.template.dns === false || Object.keys(names).length === 0
       ? attached
       : this.#withHosts({ ...attached, hosts: names });

@@ -1,0 +1,32 @@
+import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { tableAndJson } from "../../base/terminal/flags.ts";
+
+const file = { kind: "text", placeholder: "FILE", many: true, completion: "file" } as const;
+
+/** Node.js takes `--env-file` for itself, wherever it stands. */
+export const composeFlags: readonly Flag[] = [
+  { ...file, name: "override", about: "a further Compose file, laid over the first" },
+  { ...file, name: "variables", about: "for a Compose file, in place of .env" },
+  { name: "profile", kind: "text", placeholder: "NAME", many: true, about: "also the Compose services of this profile" },
+];
+
+export const importComposeCommand: CommandSpec = {
+  path: ["import", "compose"],
+  summary: "Write a blueprint from a Compose file",
+  about:
+    "It names what it assumes and what it cannot carry over, and needs no cluster.\n" +
+    "To import and deploy in one step: aether deploy compose.yaml.\nSee docs/guides/delivery/compose.md.",
+  examples: [
+    { line: "aether import compose", about: "this folder's, with its override file" },
+    { line: "aether import compose compose.yaml --dry-run", about: "only show it" },
+    { line: "aether import compose compose.yaml --override prod.yaml", about: "" },
+  ],
+  args: [{ name: "file", about: "a Compose file, or its folder (this one)", optional: true, completion: "file" }],
+  flags: [
+    ...composeFlags,
+    { name: "to", kind: "text", placeholder: "FILE", about: "where to write (blueprint.toml beside it)", completion: "file" },
+    { name: "dry-run", kind: "switch", about: "show the blueprint; write nothing" },
+  ],
+  outputs: tableAndJson,
+  load: () => import("./import.ts"),
+};

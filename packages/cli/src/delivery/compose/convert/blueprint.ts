@@ -1,0 +1,195 @@
+/** A Compose project as the text of a blueprint: docs/guides/delivery/compose.md. */
+import { laid } from "@aether/core/internal/delivery/blueprint/stages";
+import { stringify } from "smol-toml";
+import { toName } from "../../../workloads/import/workload-file.ts";
+import type { Computer } from "../read/computer.ts";
+import type { Project } from "../read/project.ts";
+import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
+import {
+  convertCheck,
+  convertCommand,
+  convertEnvironment,
+  convertImage,
+  convertLimits,
+  convertPrivileges,
+  convertRestart,
+  convertStop,
+} from "./container.ts";
+import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
+import { Dependencies } from "./dependencies.ts";
+import { hostAliasesFor, hostNamesOf, serviceName } from "./names.ts";
+import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
+import { Storage } from "./storage.ts";
+
+export interface Converted {
+  readonly name: string;
+  /** Of no use if a note is a refusal. */
+  readonly text: string;
+  readonly notes: readonly Note[];
+  readonly secrets: readonly WantedSecret[];
+  /** What in the Compose file a line of the text comes from. */
+  readonly originOf: (line: number) => Place;
+}
+
+/** Compose has no limits by default, and Aether always has. Its own 256 MiB would kill most databases. */
+const assumedLimits = { cpu: 0.5, memory: "1GiB" };
+
+/** `target`: the folder of the blueprint. Throws a ComposeFault for a value of the wrong form. */
+export function convertProject(project: Project, computer: Computer, target: string): Converted {
+  const c = new Conversion(project, computer, target);
+  const name = toName(project.name, "app");
+  const nameOf = (key: string): string => serviceName(project, key);
+  checkTop(c);
+  const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
+  const [dependencies, storage] = [new Dependencies(c, mentions), new Storage(c, name)];
+  const allMentions = [...mentions.values()].join("\n");
+  const tables = new Map<string, Table>();
+  for (const [key, service] of project.services) {
+    const take = c.open(service, "service");
+    takeNames(c, take, key, service);
+    const own = dependencies.jobs.includes(key)
+      ? { before: dependencies.waitingFor(key).map(nameOf) }
+      : convertServing(
+          c,
+          take,
+          service,
+          hostNamesOf(project, key).flatMap((host) => mentionedPorts(host, allMentions)),
+        );
+    // A job is never restarted for ever, so this says nothing new of one.
+    if (textAt(service, "restart") === "no") take("restart");
+    const shown = Object.entries(storage.convert(take, nameOf(key))).map(([list, entries]) => [list, unlessEmpty(entries)]);
+    tables.set(key, {
+      name: nameOf(key),
+      ...convertImage(c, take, service),
+      ...convertCommand(c, take),
+      ...convertLimits(c, take),
+      ...convertEnvironment(c, take),
+      ...convertPrivileges(c, take),
+      ...own,
+      ...convertStop(take),
+      ...Object.fromEntries(shown),
+    });
+  }
+  const reachable = [...tables.keys()].filter(
+    (key) => (overridesOf(project.services.get(key))["ports"] ?? tables.get(key)?.["ports"]) !== undefined,
+  );
+  for (const [key, table] of tables) {
+    const { uses, waitFor } = dependencies.linksOf(key, reachable);
+    const links =
+      uses.length === 0
+        ? {}
+        : {
+            uses: uses.map(nameOf),
+            wait_for: waitFor.map(nameOf),
+            host_aliases: unlessEmpty(hostAliasesFor(project, key, uses)),
+          };
+    tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
+  }
+  storage.finish((service) => Number([...tables.values()].find((table) => table["name"] === service)?.["instances"] ?? 1));
+  fillDefaults(c, tables, dependencies.jobs);
+  c.reportLeftovers();
+  const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
+  return { name, notes, secrets: [...c.secrets.values()], ...render(project, name, tables, dependencies.jobs) };
+}
+
+function checkTop(c: Conversion): void {
+  const { root, services, warnings } = c.project;
+  const take = c.open(root, "top");
+  for (const key of ["version", "name", "volumes", "secrets", "configs"]) take(key);
+  for (const { place, message, remedy } of warnings) c.note("changed", place, message, remedy);
+  if (services.size === 0)
+    c.note("refused", root.place, "there is no service to run", "add one below services, or choose a --profile");
+  for (const [name, service] of entriesOf(take("services")))
+    if (!services.has(name))
+      c.note(
+        "changed",
+        service.place,
+        `${name} is left out by its profile`,
+        `add --profile ${textsOf(child(service, "profiles"))[0]}`,
+      );
+  for (const network of entriesOf(take("networks")).values()) {
+    const field = c.open(network, "network");
+    field("name");
+    if (textAt(network, "driver") === "bridge") field("driver");
+  }
+}
+
+/** names.ts reads them. */
+function takeNames(c: Conversion, take: Take, key: string, service: Node): void {
+  for (const field of ["profiles", "container_name"]) take(field);
+  for (const network of entriesOf(take("networks")).values()) c.open(network, "network-use")("aliases");
+  const name = serviceName(c.project, key);
+  if (name !== key && !("name" in overridesOf(service)))
+    c.note("changed", service.place, `${key} is named ${name}`, "write that in commands; the other services know both names");
+}
+
+/** What a job does not have. */
+function convertServing(c: Conversion, take: Take, service: Node, mentioned: readonly number[]): Table {
+  const deploy = c.open(take("deploy"), "deploy");
+  const [scale, mode] = [take("scale"), deploy("mode")];
+  const instances = scalarText(deploy("replicas") ?? scale);
+  if (mode !== undefined && scalarText(mode) !== "replicated")
+    c.note(
+      "refused",
+      mode.place,
+      `${mode.place.key} cannot be carried over`,
+      'give it a workload file, with type = "daemon" or "job"',
+    );
+  const { ports, routes } = convertPorts(c, take, service, mentioned);
+  return {
+    instances: instances && Number(instances),
+    ports: unlessEmpty(ports),
+    routes,
+    readiness: convertCheck(
+      c,
+      take,
+      ports.some(({ protocol }) => protocol !== "udp"),
+    ),
+    restart: convertRestart(c, take),
+  };
+}
+
+/** One note for each default, with the services that get it. */
+function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]): void {
+  const { place } = child(c.project.root, "services") ?? c.project.root;
+  const fill = (key: string, value: unknown, what: string, remedy: string, except: readonly string[] = []): void => {
+    const lacking = [...tables].filter(([name, table]) => table[key] === undefined && !except.includes(name));
+    for (const [, table] of lacking) table[key] = value;
+    if (lacking.length > 0) c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${what}`, remedy);
+  };
+  fill(
+    "memory",
+    assumedLimits.memory,
+    `${assumedLimits.memory} of memory is reserved, and more ends the container`,
+    "set mem_limit",
+  );
+  fill("cpu", assumedLimits.cpu, `${assumedLimits.cpu} cores are reserved, and are the limit`, "set cpus");
+  fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
+  const open = [...tables].filter(
+    ([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["host"] === undefined),
+  );
+  if (open.length > 0)
+    c.note(
+      "changed",
+      place,
+      `${open.map(([name]) => name).join(", ")}: each port that is not published is open at a free port of the node`,
+      "keep strangers from the nodes' network",
+    );
+}
+
+function render({ root, services }: Project, name: string, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
+  const entry = (list: string, key: string) => ({
+    text: stringify({ [list]: [tables.get(key)] }),
+    origin: services.get(key) ?? root,
+  });
+  const parts = [
+    { text: stringify({ name, ...overridesOf(root) }), origin: child(root, "x-aether") ?? root },
+    ...[...tables.keys()].flatMap((key) => (jobs.includes(key) ? [] : entry("services", key))),
+    ...jobs.map((key) => entry("jobs", key)),
+  ].map(({ text, origin }) => ({ lines: [...text.trim().split("\n"), ""], place: origin.place }));
+  const places = parts.flatMap(({ lines, place }) => lines.map(() => place));
+  return {
+    text: parts.flatMap(({ lines }) => lines).join("\n"),
+    originOf: (line: number): Place => places[line - 1] ?? root.place,
+  };
+}

@@ -1,0 +1,138 @@
+/** What a service runs, and how: image, command, variables, limits, privileges and checks. */
+import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
+import { isRemote } from "../read/long-form.ts";
+import { entriesOf, isTrue, itemsOf, scalarText, textsOf, type Node } from "../read/tree.ts";
+import { literal, sizeOf, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
+
+const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
+
+const textTable = (node: Node | undefined, write = literal): Record<string, string> =>
+  Object.fromEntries(
+    [...entriesOf(node)].flatMap(([name, one]) => (one.value === null ? [] : [[name, write(scalarText(one) ?? "")]])),
+  );
+
+export function convertImage(c: Conversion, take: Take, service: Node): Table {
+  const [image, build] = [literalOf(take("image")), take("build")];
+  if (build === undefined) {
+    if (!image) return c.note("refused", service.place, `${service.place.key} has neither image nor build`, "add one") ?? {};
+    const [first = "", second] = image.split("/");
+    if (second === undefined) return { image: `docker.io/library/${image}` };
+    return { image: /[.:]|^localhost$/.test(first) ? image : `docker.io/${image}` };
+  }
+  const field = c.open(build, "build");
+  const context = scalarText(field("context")) ?? c.project.folder;
+  if (isRemote(context)) c.note("refused", build.place, `${build.place.key} is a URL`, "clone it, and name the folder");
+  const [dockerfile, target, platform] = [field("dockerfile"), field("target"), take("platform")].map(literalOf);
+  return { build: { context: c.pathOf(context), dockerfile, target, platform, args: unlessEmpty(textTable(field("args"))) } };
+}
+
+/** As in Docker, an entrypoint also drops the image's CMD, and a command alone keeps the image's entrypoint. */
+export function convertCommand(c: Conversion, take: Take): Table {
+  const [entrypoint, command] = [take("entrypoint"), take("command")];
+  const words = [...textsOf(entrypoint), ...textsOf(command)].map(literal);
+  const emptied = words.length === 0 ? (entrypoint ?? command) : undefined;
+  if (emptied !== undefined)
+    c.note(
+      "changed",
+      emptied.place,
+      `${emptied.place.key} is empty, so the image's own holds`,
+      "write the program as entrypoint",
+    );
+  return {
+    [entrypoint === undefined ? "args" : "command"]: unlessEmpty(words),
+    user: literalOf(take("user")),
+    working_dir: literalOf(take("working_dir")),
+  };
+}
+
+/** The blueprint names the env files, so that their passwords stay out of it. It has only the values that it would read otherwise. */
+export function convertEnvironment(c: Conversion, take: Take): Table {
+  const paths = itemsOf(take("env_file")).map((entry) => {
+    const field = c.open(entry, "env_file");
+    field("required");
+    return scalarText(field("path")) ?? "";
+  });
+  const files = new EnvFiles(c.computer.env);
+  for (const text of paths.map((path) => c.computer.readText(path))) if (typeof text === "string") files.read(text);
+  const [environment, fromFiles] = [take("environment"), new Map(Object.entries(files.plainVariables))];
+  const all = textTable(environment, (text) => text);
+  const passwords = Object.keys(all).filter((name) => isPassword(name, all[name] ?? ""));
+  if (environment !== undefined && passwords.length > 0)
+    c.note(
+      "changed",
+      environment.place,
+      `everyone who may read the workload sees ${passwords.join(", ")}`,
+      "write $${secrets:NAME} as the value, and: aether secret set NAME -",
+    );
+  const own = Object.entries(all).flatMap(([name, text]) => (fromFiles.get(name) === text ? [] : [[name, withSecrets(text)]]));
+  return { env_file: unlessEmpty(paths.map((path) => c.pathOf(path))), environment: unlessEmpty(Object.fromEntries(own)) };
+}
+
+const isPassword = (name: string, value: string): boolean =>
+  (/PASS|SECRET|TOKEN|_KEY$|_PWD?$/i.test(name) || /:\/\/[^\s/:]*:[^\s/]+@/.test(value)) &&
+  !/^$|^\/run\/secrets\/|\$\{secrets:/.test(value);
+
+/** `cpu` and `memory` are undefined where the file has no limit. */
+export function convertLimits(c: Conversion, take: Take): Table {
+  const resources = c.open(c.open(take("deploy"), "deploy")("resources"), "resources");
+  const limits = c.open(resources("limits"), "limits");
+  c.open(resources("reservations"), "reservations");
+  const [cpus, memory] = [take("cpus"), take("mem_limit")];
+  const cores = scalarText(limits("cpus") ?? cpus);
+  return { cpu: Number(cores ?? 0) === 0 ? undefined : Number(cores), memory: sizeOf(limits("memory") ?? memory) };
+}
+
+export function convertPrivileges(c: Conversion, take: Take): Table {
+  const names = (key: string) => unlessEmpty(textsOf(take(key)).map((name) => name.toUpperCase().replace(/^CAP_/, "")));
+  const devices = itemsOf(take("devices")).map((entry) => {
+    const field = c.open(entry, "device");
+    const [source, path, permissions = "rwm"] = ["source", "target", "permissions"].map((key) => scalarText(field(key)));
+    return { source, path: path === source ? undefined : path, read_only: !permissions.includes("w") || undefined };
+  });
+  return {
+    read_only_root: isTrue(take("read_only")) || undefined,
+    capabilities: names("cap_add"),
+    drop_capabilities: names("cap_drop"),
+    sysctls: unlessEmpty(textTable(take("sysctls"))),
+    devices: unlessEmpty(devices),
+  };
+}
+
+export function convertStop(take: Take): Table {
+  const [signal, grace] = [scalarText(take("stop_signal")), scalarText(take("stop_grace_period"))];
+  return { stop: (signal ?? grace) && { signal: signal?.toUpperCase().replace(/^(?!SIG)/, "SIG"), grace } };
+}
+
+const restartRules = new Map(
+  Object.entries({ no: "never", false: "never", none: "never", "unless-stopped": "always", any: "always" }),
+);
+
+/** Undefined: the file does not say. */
+export function convertRestart(c: Conversion, take: Take): Table | undefined {
+  const written = c.open(take("deploy"), "deploy")("restart_policy");
+  const policy = c.open(written, "restart_policy");
+  const [short, count] = scalarText(take("restart"))?.split(":") ?? [];
+  const when = written === undefined ? short : (scalarText(policy("condition")) ?? "any");
+  const attempts = Number(scalarText(policy("max_attempts")) ?? count ?? 0) || undefined;
+  return when === undefined ? undefined : { when: restartRules.get(when) ?? when, attempts, delay: scalarText(policy("delay")) };
+}
+
+/**
+ * Compose never restarts an unhealthy container, so its check becomes `readiness`. Without one, `readiness` also keeps the blueprint from
+ * adding a `health` check of the first TCP port.
+ */
+export function convertCheck(c: Conversion, take: Take, hasTcp: boolean): Table | undefined {
+  const check = take("healthcheck");
+  const field = c.open(check, "healthcheck");
+  const [kind, ...words] = textsOf(field("test")).map(literal);
+  const [interval, timeout = "30s", grace, retries] = ["interval", "timeout", "start_period", "retries"].map((key) =>
+    scalarText(field(key)),
+  );
+  const isDisabled = isTrue(field("disable")) || kind === "NONE";
+  if (check !== undefined && kind === undefined && !isDisabled)
+    c.note("changed", check.place, `${check.place.key} has no test, and the image's own is never run`, "copy that into test");
+  if (kind === undefined || isDisabled) return hasTcp ? { interval: "2s" } : undefined;
+  if (check !== undefined && kind !== "CMD" && kind !== "CMD-SHELL")
+    c.note("refused", check.place, `${check.place.key}.test does not say how it runs`, "begin the list with CMD or CMD-SHELL");
+  return { command: kind === "CMD" ? words : words.join(" "), interval, timeout, grace, failures: Number(retries) || undefined };
+}

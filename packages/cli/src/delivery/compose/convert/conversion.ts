@@ -1,0 +1,102 @@
+/** What all parts of a conversion share. A key counts as carried over once it is taken; `reportLeftovers` names the others. */
+import { isAbsolute, relative, sep } from "node:path";
+import { nearest } from "@aether/core/internal/kernel/nearest";
+import type { Computer } from "../read/computer.ts";
+import type { Project } from "../read/project.ts";
+import { child, ComposeFault, entriesOf, scalarText, toPlain, type Node, type Place } from "../read/tree.ts";
+import { explainLeftover, serviceKeys } from "./leftovers.ts";
+
+/** A part of the blueprint. Keys that are undefined are left out. */
+export type Table = Record<string, unknown>;
+
+export interface Note {
+  /** assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint. */
+  readonly kind: "assumed" | "changed" | "refused";
+  readonly file: string;
+  readonly line: number;
+  readonly message: string;
+  readonly remedy: string;
+}
+
+/** A secret of the cluster that the blueprint refers to, and where its value is. With neither, it is external. */
+export interface WantedSecret {
+  readonly name: string;
+  readonly file?: string | undefined;
+  readonly variable?: string | undefined;
+}
+
+export class Conversion {
+  readonly project: Project;
+  readonly computer: Computer;
+  readonly notes: Note[] = [];
+  readonly secrets = new Map<string, WantedSecret>();
+  /** The folder of the blueprint. */
+  readonly #target: string;
+  /** The mappings that were looked into, with the keys that were taken and the prefix that the others have in `leftovers.ts`. */
+  readonly #opened = new Map<Node, { readonly prefix: string; readonly taken: Set<string> }>();
+
+  constructor(project: Project, computer: Computer, target: string) {
+    [this.project, this.computer, this.#target] = [project, computer, target];
+  }
+
+  note(kind: Note["kind"], { file, line }: Place, message: string, remedy: string): undefined {
+    if (!this.notes.some((one) => one.file === file && one.line === line && one.message === message))
+      this.notes.push({ kind, file, line, message, remedy });
+  }
+
+  /** Returns a function that takes the mapping's keys. */
+  open(node: Node | undefined, prefix: string): Take {
+    const opened = (node && this.#opened.get(node)) ?? { prefix, taken: new Set<string>() };
+    if (node !== undefined) this.#opened.set(node, opened);
+    return (key) => {
+      opened.taken.add(key);
+      const found = child(node, key);
+      return found?.value === null ? undefined : found;
+    };
+  }
+
+  reportLeftovers(): void {
+    for (const [node, { prefix, taken }] of this.#opened)
+      for (const [key, { place, value }] of entriesOf(node)) {
+        if (taken.has(key) || key.startsWith("x-") || value === null || value === false) continue;
+        const { isRefused, remedy } = explainLeftover(prefix, key) ?? {};
+        const near = prefix === "service" ? nearest(key, serviceKeys) : undefined;
+        if (remedy === undefined)
+          this.note("refused", place, `${place.key} is not known`, near ? `did you mean ${near}?` : "remove it");
+        else if (isRefused === true) this.note("refused", place, `${place.key} cannot be carried over`, remedy);
+        else this.note("changed", place, `${place.key} is left out`, remedy);
+      }
+  }
+
+  /** A path of this computer, as the blueprint writes it. */
+  pathOf(path: string): string {
+    const written = relative(this.#target, path).replaceAll(sep, "/");
+    return literal(/^\.\.(?:\/|$)/.test(written) || isAbsolute(written) ? written : `./${written}`);
+  }
+}
+
+export type Take = (key: string) => Node | undefined;
+
+/** Escapes what a blueprint would take for a reference. */
+export const literal = (text: string): string => text.replaceAll(/(?<=\$)\$\{|\$\{(?=[a-z]+:(?![-=+?]))/g, () => "$${");
+
+/** The same, but `$${secrets:NAME}` of a Compose file, which Compose reads as `${secrets:NAME}`, becomes a reference. */
+export const withSecrets = (text: string): string => literal(text).replaceAll("$${secrets:", () => "${secrets:");
+
+/** The keys of a blueprint that a mapping has below `x-aether`. */
+export const overridesOf = (node: Node | undefined): Table =>
+  Object.fromEntries(
+    [...entriesOf(child(node, "x-aether"))].flatMap(([key, one]) => (one.value === null ? [] : [[key, toPlain(one)]])),
+  );
+
+/** Docker counts `512m` in 1024s. Zero is no limit. */
+export function sizeOf(node: Node | undefined): string | undefined {
+  if (node === undefined) return undefined;
+  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?) ?([kmgt]?)i?b?$/i.exec(scalarText(node) ?? "") ?? [];
+  if (amount === undefined) throw new ComposeFault(node.place, `${node.place.key} is no size`, "write 512m or 2g");
+  const mebibytes = Math.ceil(Number(amount) * 1_024 ** (["", "k", "m", "g", "t"].indexOf(unit.toLowerCase()) - 2));
+  if (mebibytes === 0) return undefined;
+  return mebibytes % 1_024 === 0 ? `${mebibytes / 1_024}GiB` : `${mebibytes}MiB`;
+}
+
+export const unlessEmpty = <T extends object>(some: T): T | undefined => (Object.keys(some).length > 0 ? some : undefined);

@@ -1,0 +1,96 @@
+/** Which services know each other's names, which wait for which, and which are jobs. */
+import { child, entriesOf, isTrue, scalarText, textAt, textsOf } from "../read/tree.ts";
+import type { Conversion } from "./conversion.ts";
+import { hostNamesOf } from "./names.ts";
+import { mentionsHost } from "./ports.ts";
+
+/** All names are those of the Compose file. */
+export class Dependencies {
+  /** Services that others wait for to end, each after those that it waits for. */
+  readonly jobs: readonly string[];
+  readonly #c: Conversion;
+  readonly #mentions: ReadonlyMap<string, string>;
+  readonly #direct = new Map<string, readonly string[]>();
+
+  /** `mentions`: see `readMentions`. */
+  constructor(c: Conversion, mentions: ReadonlyMap<string, string>) {
+    [this.#c, this.#mentions] = [c, mentions];
+    const jobs = new Set<string>();
+    for (const [name, service] of c.project.services) {
+      const take = c.open(service, "service");
+      const links = textsOf(take("links")).map((link) => link.split(":"));
+      const named = [...entriesOf(take("depends_on"))].flatMap(([other, entry]) => {
+        const field = c.open(entry, "depends_on");
+        const [condition, isRequired] = [scalarText(field("condition")), isTrue(field("required"), true)];
+        if (!c.project.services.has(other)) {
+          if (isRequired)
+            c.note("refused", entry.place, `${name} depends on ${other}, which is not there`, "add it, or choose its --profile");
+          return [];
+        }
+        if (condition === "service_completed_successfully") jobs.add(other);
+        return other;
+      });
+      this.#direct.set(name, [
+        ...new Set([...named, ...links.flatMap(([other = ""]) => (c.project.services.has(other) ? other : []))]),
+      ]);
+    }
+    for (const [name, { place }] of c.project.services)
+      if (this.#allBefore(name).has(name))
+        c.note("refused", place, `${name} depends on itself, or on what depends on it`, "end the circle");
+    this.jobs = [...jobs].toSorted((a, b) => this.#allBefore(a).size - this.#allBefore(b).size);
+  }
+
+  /** The services that wait for this job. */
+  waitingFor(job: string): readonly string[] {
+    return [...this.#direct.keys()].filter((name) => !this.jobs.includes(name) && this.#allBefore(name).has(job));
+  }
+
+  /** `reachable`: the services that have ports. */
+  linksOf(name: string, reachable: readonly string[]): { readonly uses: readonly string[]; readonly waitFor: readonly string[] } {
+    const direct = this.#direct.get(name) ?? [];
+    // A job holds back all that use a service which waits for it. So the job, and what it needs, may use only what it needs.
+    const limits = this.jobs.map((job) => this.#neededBy(job)).filter((needed) => needed.has(name));
+    const uses = reachable.filter((other) => {
+      if (other === name) return this.#names(name, name);
+      return direct.includes(other) || (this.#shareNetwork(name, other) && limits.every((needed) => needed.has(other)));
+    });
+    const { services } = this.#c.project;
+    for (const [other, { place }] of services) {
+      const isWanted = other !== name && (direct.includes(other) || this.#names(name, other));
+      if (isWanted && !reachable.includes(other) && !this.jobs.includes(other))
+        this.#c.note(
+          "changed",
+          place,
+          `${other} declares no port, so others can neither reach it nor wait for it`,
+          "name its ports in expose",
+        );
+    }
+    return { uses, waitFor: direct.filter((other) => reachable.includes(other)) };
+  }
+
+  /** Whether the texts of `user` have a name of `other`. */
+  #names(user: string, other: string): boolean {
+    return hostNamesOf(this.#c.project, other).some((host) => mentionsHost(host, this.#mentions.get(user) ?? ""));
+  }
+
+  #allBefore(name: string): ReadonlySet<string> {
+    const found = new Set(this.#direct.get(name));
+    for (const one of found) for (const next of this.#direct.get(one) ?? []) found.add(next);
+    return found;
+  }
+
+  /** The job itself, and what it depends on or names, unless that waits for the job. */
+  #neededBy(job: string): ReadonlySet<string> {
+    const named = [...this.#direct.keys()].filter((other) => this.#names(job, other) && !this.#allBefore(other).has(job));
+    return new Set([job, ...named].flatMap((one) => [one, ...this.#allBefore(one)]));
+  }
+
+  #shareNetwork(a: string, b: string): boolean {
+    const [own = [], others = []] = [a, b].map((name) => {
+      const service = this.#c.project.services.get(name);
+      const networks = [...entriesOf(child(service, "networks")).keys()];
+      return networks.length > 0 || textAt(service, "network_mode") !== undefined ? networks : ["default"];
+    });
+    return own.some((network) => others.includes(network));
+  }
+}

@@ -1,0 +1,73 @@
+/** On a real cluster. Its node need not run containers: what counts is what the cluster is given. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { afterAll, expect, it } from "vitest";
+import { expectExit } from "../../testing/expect-exit.ts";
+import { Operator } from "../../testing/operator.ts";
+import { projectWith } from "./testing/folder.ts";
+
+const operator = new Operator("local", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+afterAll(() => operator.dispose());
+
+const compose = `services:
+  web:
+    build: web
+    command: --verbose
+    volumes: [./html:/www:ro]
+    secrets: [token]
+    logging: { driver: syslog }
+secrets:
+  token: { file: token.txt }
+`;
+
+async function aether(code: number, ...words: readonly string[]): Promise<string> {
+  const ended = await operator.run(...words);
+  expectExit(ended, code);
+  return ended.stdout + ended.stderr;
+}
+
+it(
+  "a Compose project is built, uploaded and deployed, and its imported blueprint is the same release",
+  { timeout: 400_000 },
+  async () => {
+    const folder = projectWith({
+      "compose.yaml": compose,
+      "web/Dockerfile": "",
+      "html/index.html": "hello",
+      "token.txt": "first",
+    });
+    const [file, blueprint, engine] = [
+      join(folder, "compose.yaml"),
+      join(folder, "blueprint.toml"),
+      join(operator.folder, "engine"),
+    ];
+    writeFileSync(engine, '#!/bin/sh\ncase $1 in save) echo layers >"${2#--output=}";; esac\n', { mode: 0o755 });
+    operator.env["AETHER_BUILD_ENGINE"] = engine;
+    expectExit(await operator.bootstrap(), 0);
+
+    await aether(0, "deploy", file, "--dry-run");
+    expect(await operator.json("secret", "list")).toMatchObject({ secrets: [] });
+    expect(await aether(0, "deploy", file, "--detach")).toContain("compose.yaml:7: services.web.logging is left out");
+    const container = async () => {
+      const { code, stdout } = await operator.run("workload", "show", "web-r1", "-o", "json");
+      return code === 0 ? (JSON.parse(stdout) as WorkloadShown).spec.template : undefined;
+    };
+    await expect.poll(container, { timeout: 90_000, interval: 1_000 }).toMatchObject({
+      image: { name: "web-image.tar" },
+      container: { args: ["--verbose"], assets: [{ file: { name: "html.folder.tar" }, path: "/www" }] },
+      files: [{ path: "/run/secrets/token", content: "${secrets:shop/token}" }],
+    });
+
+    writeFileSync(join(folder, "token.txt"), "second");
+    expect(await aether(0, "deploy", file, "--detach")).toContain("shop/token keeps the value");
+    expect(await operator.json("secret", "list")).toMatchObject({ secrets: [{ name: "shop/token", revision: 1 }] });
+
+    expect(await aether(0, "import", "compose", folder)).toContain("aether secret set shop/token");
+    const text = readFileSync(blueprint, "utf8");
+    expect(await aether(4, "import", "compose", folder)).toContain("exists already");
+    expect(readFileSync(blueprint, "utf8")).toBe(text);
+    await aether(0, "deploy", blueprint, "--detach");
+    expect(await operator.json("app", "deployment", "list", "--all")).toMatchObject({ deployments: [{ id: "web.1" }] });
+  },
+);

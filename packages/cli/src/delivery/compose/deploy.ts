@@ -1,0 +1,49 @@
+/** What `aether deploy compose.yaml` does besides deploying a blueprint. */
+import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readBytes } from "../../base/terminal/text-file.ts";
+import { orNew } from "../../workloads/tenancy/change.ts";
+import { withAbsolutePaths } from "../../workloads/workload/file.ts";
+import { findingText, importProject, type Imported } from "./load.ts";
+
+export interface ComposeBlueprint extends Blueprint {
+  /** Call it once the cluster has accepted the plan. */
+  readonly storeSecrets: (api: Api) => Promise<void>;
+}
+
+export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
+  const imported = importProject(call, shell.env, choices);
+  const { blueprint, notes, path } = imported;
+  const located = <T extends { readonly workload: ParsedWorkload }>(each: T): T => ({
+    ...each,
+    workload: withAbsolutePaths(path, each.workload),
+  });
+  const warnings = [...notes.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
+  const [services, jobs] = [blueprint.services.map(located), (blueprint.jobs ?? []).map(located)];
+  return { ...blueprint, services, jobs, warnings, storeSecrets: (api) => storeSecrets(imported, api, shell) };
+}
+
+/** Only those that the cluster lacks: the file beside a Compose file often holds a developer's password, and the cluster the real one. */
+async function storeSecrets({ secrets, variables, blueprint: { tenant } }: Imported, api: Api, shell: Shell): Promise<void> {
+  for (const { name: own, file, variable = "" } of secrets) {
+    const name = inTenant(own, tenant);
+    if ((await clientOf(api).secrets.get(name).catch(orNew)) !== null) {
+      shell.err(
+        printable(`the secret ${name} keeps the value that the cluster has; to change it: aether secret set ${name} -`) + "\n",
+      );
+      continue;
+    }
+    const read =
+      file === undefined ? variables[variable] : await readBytes(file, { what: "the secret", bytesMax: secretBytesMax });
+    // The deployment warns of a secret that is still missing.
+    if (!read?.length) continue;
+    await clientOf(api).secrets.set(name, once({ body: { base64: Buffer.from(read).toString("base64") } }));
+    shell.err(`${printable(`the secret ${name} is set`)}\n`);
+  }
+}

@@ -1,0 +1,42 @@
+import { writeFile } from "node:fs/promises";
+import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { faultText } from "../../base/terminal/machine-fault.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { homePath } from "../../base/terminal/text-file.ts";
+import type { WantedSecret } from "./convert/conversion.ts";
+import { findingLines, importProject, shownPath } from "./load.ts";
+
+/** `aether import compose [FILE]`. */
+export const run: Run = async (call, shell) => {
+  const [to, isDry] = [call.text("to"), call.switched("dry-run")];
+  const { name, path, text, notes, secrets } = importProject(call, shell.env, {}, to && homePath(to));
+  if (!isDry)
+    await writeFile(path, text, { flag: "wx" }).catch((error: unknown) => {
+      const isThere = errnoOf(error) === "EEXIST";
+      const message = printable(
+        isThere ? `${shownPath(path)} exists already` : `cannot write ${shownPath(path)}: ${faultText(error)}`,
+      );
+      throw new Failure(isThere ? exit.rejected : exit.failed, message, "name another file with --to; nothing was written");
+    });
+  const next = isDry ? [] : [...secrets.map(setCommand), `aether deploy ${shellWord(shownPath(path))}`];
+  const list = (heading: string, lines: readonly string[]) => (lines.length === 0 ? [] : [heading, ...lines]);
+  const ofKind = (wanted: string) => findingLines(notes.filter(({ kind }) => kind === wanted));
+  const lines = [
+    ...(isDry ? text.split("\n") : [`wrote ${shownPath(path)}: the application ${name}`]).map(printable),
+    ...list("not as in Compose:", ofKind("changed")),
+    ...list("assumed:", ofKind("assumed")),
+    ...list(
+      "next:",
+      next.map((line) => `  ${printable(line)}`),
+    ),
+  ];
+  printResult(call, shell, { application: name, file: path, written: !isDry, text, notes, secrets, next }, lines.join("\n"));
+  return exit.done;
+};
+
+const setCommand = ({ name, file }: WantedSecret): string =>
+  `aether secret set ${shellWord(name)} ${file === undefined ? "-" : shellWord(`@${shownPath(file)}`)}`;

@@ -1,0 +1,280 @@
+import { chmodSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { parse } from "smol-toml";
+import { describe, expect, it } from "vitest";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { importProject } from "./load.ts";
+import { projectWith } from "./testing/folder.ts";
+
+type Files = Parameters<typeof projectWith>[0];
+
+function importFolder(folder: string, file = "") {
+  const call = { args: { file: join(folder, file) }, texts: () => [] } as unknown as Invocation;
+  const imported = importProject(call, { HOME: "/home/ann" });
+  const { services, jobs = [] } = imported.blueprint;
+  const templates = Object.fromEntries(
+    [...services, ...jobs].map(({ name, workload }) => [name, toSpec(workload.file, {}).template]),
+  );
+  return { ...imported, templates, told: imported.notes.map(({ line, message }) => `${line}: ${message}`) };
+}
+const importing = (services: string, files: Files = {}) =>
+  importFolder(projectWith({ "compose.yaml": `services:\n${services}`, ...files }));
+/** The keys begin on line 4. */
+const web = (keys: string): string => `  web:\n    image: web\n${keys.replaceAll(/^/gm, "    ")}\n`;
+
+describe("a service", () => {
+  it.each([
+    ["redis:7", "docker.io/library/redis:7"],
+    ["team/web", "docker.io/team/web"],
+    ["localhost:5000/web", "localhost:5000/web"],
+  ])("finds the image %s at %s", (image, text) => {
+    expect(importing(`  web: { image: "${image}" }`).blueprint.services[0]?.workload.sources).toEqual([
+      { key: "image", from: "registry", text },
+    ]);
+  });
+
+  it("keeps the image's entrypoint unless it has its own", () => {
+    expect(importing(web("command: --port 80")).templates["web"]).toMatchObject({
+      command: [],
+      container: { args: ["--port", "80"] },
+    });
+    expect(importing(web("entrypoint: [run]\ncommand: [now]")).templates["web"]?.command).toEqual(["run", "now"]);
+    expect(importing(web("entrypoint: []\ncommand: [now]")).templates["web"]?.command).toEqual(["now"]);
+  });
+
+  it("is told of each limit that its file does not have", () => {
+    expect(importing(web("")).told).toContain("1: web: 1GiB of memory is reserved, and more ends the container");
+    const { templates, told } = importing(
+      web("mem_limit: 512m\ndeploy: { resources: { limits: { cpus: '1.5' } } }\nrestart: on-failure:3"),
+    );
+    expect(templates["web"]).toMatchObject({ resources: { cpuMillis: 1_500, memoryBytes: 2 ** 29 }, restart: { attempts: 3 } });
+    expect(told).toEqual([]);
+  });
+
+  it("is not restarted by a check, as in Compose", () => {
+    const { templates } = importing(
+      `${web("expose: [80]\nhealthcheck: { test: wget localhost, retries: 5 }")}  db: { image: redis }`,
+    );
+    expect([templates["web"]?.health, templates["db"]?.health]).toEqual([undefined, undefined]);
+    expect(templates["web"]?.readiness).toMatchObject({ command: ["/bin/sh", "-c", "wget localhost"], failures: 5 });
+    expect(templates["db"]?.readiness).toMatchObject({ type: "tcp" });
+  });
+
+  it("has its privileges", () => {
+    const keys = `cap_add: [cap_net_admin]\ncap_drop: [all]\nread_only: true\nsysctls: [net.a.b=1]\ndevices: ["/dev/a:/dev/b:r"]
+tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
+    expect(importing(web(keys)).templates["web"]?.container).toEqual({
+      capabilities: ["NET_ADMIN"],
+      dropCapabilities: ["ALL"],
+      readOnlyRoot: true,
+      sysctls: { "net.a.b": "1" },
+      devices: [{ source: "/dev/a", path: "/dev/b", readOnly: true }],
+      tmpfs: [
+        { path: "/run", sizeBytes: 2 ** 20 },
+        { path: "/dev/shm", sizeBytes: 2 ** 26 },
+      ],
+    });
+  });
+
+  it("gets its text as it is, and nothing of the importer's shell", () => {
+    const text = "$${env:HOME} $$$${a} $${ports:x} $${PATH}";
+    const { container, environment } =
+      importing(web(`command: ["${text}"]\nenvironment: { A: "${text}", B: "$\${secrets:b}" }`)).templates["web"] ?? {};
+    expect(container?.args).toEqual(["${env:HOME} $${a} ${ports:x} ${PATH}"]);
+    // As the spec has it, where the node takes one $ from each $${.
+    expect(environment).toEqual({ A: "$${env:HOME} $$${a} $${ports:x} $${PATH}", B: "${secrets:b}" });
+  });
+
+  it("keeps the passwords of env files, secrets and keys out of the blueprint", () => {
+    const keys = "env_file: web.env\nsecrets: [token]\nvolumes: [./tls.pem:/tls.pem:ro]";
+    const files = {
+      ".env": "HOST=h",
+      "web.env": "PASSWORD=hush\nURL=$HOST",
+      token: "hush",
+      "tls.pem": "-----BEGIN PRIVATE KEY-----\nhush",
+    };
+    const { text, templates, secrets, told } = importing(`${web(keys)}secrets: { token: { file: token } }`, files);
+    expect(text + told.join()).not.toContain("hush");
+    expect(templates["web"]).toMatchObject({
+      environment: { PASSWORD: "hush", URL: "h" },
+      files: [
+        { path: "/run/secrets/token", content: "${secrets:shop/token}", mode: 0o444 },
+        { path: "/tls.pem", content: "${secrets:shop/tls.pem}" },
+      ],
+    });
+    expect(secrets.map(({ name }) => name)).toEqual(["shop/token", "shop/tls.pem"]);
+    expect(told).toContain("4: everyone who may read the workload sees PASSWORD");
+  });
+
+  it("takes keys of a blueprint below x-aether", () => {
+    const keys = "volumes: [data:/data]\nexpose: [80]\nx-aether: { memory: 3GiB, routes: [{ host: shop.test }] }";
+    const { templates, blueprint, told } = importing(
+      `${web(keys)}volumes: { data: { x-aether: { size: 9GiB } } }\nx-aether: { tenant: a }`,
+    );
+    expect(templates["web"]).toMatchObject({ resources: { memoryBytes: 3 * 2 ** 30 }, volumes: [{ sizeBytes: 9 * 2 ** 30 }] });
+    expect(blueprint).toMatchObject({ tenant: "a", services: [{ content: { routes: [{ host: "shop.test" }] } }] });
+    expect(told.join()).not.toMatch(/memory|reserves/);
+  });
+});
+
+describe("services", () => {
+  it("reach each other by name, at the ports that they name, and wait only for what they depend on", () => {
+    const { templates } = importing(
+      `${web("depends_on: [db]\nenvironment: [API=http://api:9000/v1, DB=postgres://db:1234@db/shop]\nports: [8080:80]")}
+  db: { image: "postgres:16" }
+  api: { image: api }
+  built: { build: . }
+  apart: { image: redis, networks: [other] }`,
+      { Dockerfile: "FROM base\nEXPOSE 3000\n" },
+    );
+    expect(templates["web"]).toMatchObject({ uses: ["db", "api", "built"], waitFor: ["db"], ports: [{ host: 8_080, to: 80 }] });
+    expect(templates["db"]).toMatchObject({ uses: ["web", "api", "built"], waitFor: [] });
+    expect(["db", "api", "built"].map((name) => templates[name]?.ports.map(({ to }) => to))).toEqual([[5_432], [9_000], [3_000]]);
+  });
+
+  it("keep the names that Compose gives them, whatever the cluster calls them", () => {
+    const { templates } = importing(`${web("environment: [SEARCH=es:9200]\nlinks: ['my_db:sql']")}
+  my_db: { image: mysql }
+  search: { image: search, container_name: es, x-aether: { name: shop-search } }`);
+    expect(templates["web"]?.uses).toEqual(["my-db", "shop-search"]);
+    expect(templates["web"]?.hostAliases).toEqual({ my_db: "my-db", sql: "my-db", search: "shop-search", es: "shop-search" });
+  });
+
+  it("get port 80 from the entrances, and no fixed port in place of one on loopback", () => {
+    const { templates, blueprint } = importing(web('ports: ["127.0.0.1:9229:9229", "80:8000", "53:53/udp"]'));
+    expect(blueprint.services[0]?.content.routes).toMatchObject([{ host: "*", path: "/" }]);
+    expect(templates["web"]?.ports).toEqual([
+      { name: "http-8000", protocol: "http", to: 8_000 },
+      { name: "tcp-9229", protocol: "tcp", to: 9_229 },
+      { name: "udp-53", protocol: "udp", to: 53, host: 53 },
+    ]);
+  });
+
+  it("that others wait for to end are jobs, which do not wait for those in turn", () => {
+    const ended = "{ condition: service_completed_successfully }";
+    const { templates, blueprint } = importing(`${web(`expose: [80]\ndepends_on: { seed: ${ended} }`)}
+  seed: { image: web, depends_on: { migrate: ${ended} } }
+  migrate: { image: web, depends_on: [db], restart: "no" }
+  db: { image: mysql }`);
+    expect(blueprint.jobs?.map(({ name, before }) => `${name} ${before}`)).toEqual(["migrate web", "seed web"]);
+    expect(["web", "migrate", "db"].map((name) => templates[name]?.uses)).toEqual([["db"], ["db"], undefined]);
+  });
+});
+
+describe("a bind", () => {
+  it("is uploaded, unless it is for data or of the node", () => {
+    const binds = [
+      "./html:/www",
+      "./run.sh:/run.sh:ro",
+      "./pg:/var/lib/postgresql",
+      "./new:/new",
+      "./kept:/kept",
+      "/srv/media:/media:ro",
+    ];
+    const folder = projectWith({
+      "compose.yaml": `services:\n${web(`volumes: ${JSON.stringify(binds)}`)}`,
+      "html/index.html": "",
+      "run.sh": "echo ${env:HOME}",
+      "pg/PG_VERSION": "16",
+      "kept/.gitkeep": "",
+    });
+    chmodSync(join(folder, "run.sh"), 0o755);
+    const { templates, told } = importFolder(folder);
+    expect(templates["web"]).toMatchObject({
+      container: {
+        assets: [
+          { file: { name: "./html" }, path: "/www" },
+          { file: { name: "./run.sh" }, mode: 0o755 },
+        ],
+      },
+      volumes: [{ name: "pg" }, { name: "new" }, { name: "kept" }],
+      mounts: [{ source: "/srv/media", readOnly: true }],
+    });
+    expect(told).toEqual(
+      expect.arrayContaining(["4: ./html is uploaded, and read-only at /www", "4: ./pg becomes a volume, which starts empty"]),
+    );
+  });
+
+  it("of a folder with a private key is refused, since viewers can read artifacts", () => {
+    const files = { "tls/live/site.key": "-----BEGIN EC PRIVATE KEY-----\n" };
+    expect(() => importing(web("volumes: [./tls:/tls:ro]"), files)).toThrow(":4: the private key ./tls/live/site.key would be");
+  });
+
+  it("for live editing is left out", () => {
+    const { templates, told } = importing("  web: { build: ., volumes: [.:/app, /app/node_modules] }");
+    expect([templates["web"]?.container, templates["web"]?.volumes]).toEqual([undefined, []]);
+    expect(told).toContain("2: the bind at /app is left out: it is for live editing");
+  });
+
+  it("or volume that another service writes is read there", () => {
+    const { templates } = importing(
+      `${web("volumes: [media:/www:ro]")}  app: { image: app, volumes: [media:/out] }\nvolumes: { media: }`,
+    );
+    expect(templates["web"]?.volumes).toMatchObject([{ name: "media", path: "/www", from: "app.0", readOnly: true }]);
+  });
+});
+
+describe("what cannot be carried over", () => {
+  it.each([
+    ["logging: { driver: syslog }", "services.web.logging is left out"],
+    ["deploy: { resources: { reservations: { memory: 1g } } }", "services.web.deploy.resources.reservations.memory is left out"],
+    ["volumes: ['/srv:/srv:z']", "services.web.volumes.selinux is left out"],
+    ["networks: { a: { ipv4_address: 10.0.0.2 } }", "services.web.networks.a.ipv4_address is left out"],
+    ["command: migrate && serve", "services.web.command ends at its &, as in Compose, which runs no shell"],
+    ["user: a$WHO", "services.web.user uses a variable that is not set, which counts as empty"],
+  ])("is named with its line: %s", (keys, message) => {
+    expect(importing(web(keys)).told).toContain(`4: ${message}`);
+  });
+
+  it.each([
+    [web("privileged: true"), /:4: services.web.privileged cannot be carried over\n.*cap_add/],
+    [web("enviroment: {}"), /:4: services.web.enviroment is not known\n.*did you mean environment/],
+    [web("volumes: [/var/run/docker.sock:/s]"), /:4: nodes have no Docker socket/],
+    [web("volumes: [./lost.conf:/a.conf]"), /:4: there is no file .\/lost.conf/],
+    [web("network_mode: service:vpn"), /:4: services.web.network_mode cannot/],
+    [web("depends_on: [db]"), /:4: web depends on db, which is not there/],
+    [web("depends_on: [web]"), /:2: web depends on itself/],
+    [web("user: ${WHO:?name the user}"), /:4: services.web.user needs the variable WHO\n +name the user/],
+    [web("ports: [http]"), /:4: an entry of services.web.ports is no port/],
+    [web("extends: { file: compose.yaml, service: web }"), /circle/],
+    [web("image: again"), /:4: services.web.image is given twice/],
+    [web("x-a: &a [*a]"), /more than 100000 values or 32 levels/],
+    [web("sysctls: [vm.swappiness=1]"), /:2: in the blueprint of services.web, a container cannot have its own vm.swappiness/],
+    [`${web("volumes: [a:/a]")}  app: { image: app, volumes: [a:/a] }\nvolumes: { a: }`, /:5: web writes to the volume a too/],
+    [`${web("volumes: [a:/a]\nscale: 2")}volumes: { a: }`, /:4: each instance of web would have its own copy/],
+    [`${web("volumes: [a:/a]")}volumes: { a: { external: true } }`, /:5: volumes.a.external cannot be carried over/],
+    [
+      `${web("volumes: [.:/src]\nsecrets: [a]")}secrets: { a: { file: compose.yaml } }`,
+      /:4: the file of the secret shop\/a would be uploaded/,
+    ],
+  ])("is refused: %j", (services, message) => {
+    expect(() => importing(services)).toThrow(message);
+  });
+});
+
+describe("the files of a project", () => {
+  const files = { "compose.yaml": `services:\n${web("user: $WHO")}`, ".env": "WHO=ann\n" };
+
+  it("include the override file only if none is named, as in Compose", () => {
+    const folder = projectWith({ ...files, "compose.override.yaml": "services: { web: { user: bob } }" });
+    expect(importFolder(folder).templates["web"]?.user).toBe("bob");
+    const { templates, told } = importFolder(folder, "compose.yaml");
+    expect([templates["web"]?.user, told[0]]).toEqual(["ann", "1: it is not read, as with compose -f"]);
+  });
+
+  it("may come from Windows", () => {
+    const saved = Object.entries(files).map(([name, text]) => [
+      name,
+      Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+    ]);
+    expect(importFolder(projectWith(Object.fromEntries(saved))).text).toBe(importFolder(projectWith(files)).text);
+  });
+});
+
+it("docs/start/coming-from-compose.md shows the blueprint that its Compose file gives", () => {
+  const page = readFileSync(new URL("../../../../../docs/start/coming-from-compose.md", import.meta.url), "utf8");
+  const block = (language: string): string => new RegExp(`\`\`\`${language}\\n(.*?)\`\`\``, "s").exec(page)?.[1] ?? "";
+  const folder = projectWith({ "compose.yaml": block("yaml"), "web/Dockerfile": "", "password.txt": "hush" });
+  expect(parse(importFolder(folder).text)).toEqual(parse(block("toml")));
+});

@@ -1,0 +1,84 @@
+/** From the command line to a checked blueprint. */
+import { delimiter, dirname, join, relative, resolve } from "node:path";
+import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { usage, type Failure } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { homePath } from "../../base/terminal/text-file.ts";
+import { fileEnvironment } from "../../workloads/workload/file.ts";
+import { thisComputer } from "./computer.ts";
+import { convertProject, type Converted } from "./convert/blueprint.ts";
+import type { Note } from "./convert/conversion.ts";
+import type { Computer } from "./read/computer.ts";
+import { readProject, type Project } from "./read/project.ts";
+import { ComposeFault } from "./read/tree.ts";
+
+export interface Imported extends Converted {
+  /** Where the blueprint would be. Its paths are relative to that. */
+  readonly path: string;
+  readonly blueprint: Blueprint;
+  readonly variables: Project["variables"];
+}
+
+const usualNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+
+/** `call` has the argument `file` and `composeFlags`. Throws a Failure with all that is refused. */
+export function importProject(call: Invocation, env: Computer["env"], choices: Choices = {}, to?: string): Imported {
+  const computer = thisComputer(env);
+  const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
+  const { files, unread } = findFiles(resolve(homePath(call.args["file"] ?? ".")), paths("override"), computer);
+  const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
+  try {
+    const project = readProject({ files, envFiles: paths("variables"), profiles: call.texts("profile") }, computer);
+    const converted = convertProject(project, computer, dirname(path));
+    const refusals = converted.notes.filter(({ kind }) => kind === "refused");
+    if (refusals.length > 0) throw refusal(refusals);
+    const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);
+    if ("ok" in parsed)
+      return { ...converted, notes: [...unread, ...converted.notes], path, blueprint: parsed.ok, variables: project.variables };
+    throw refusal(
+      parsed.errors.map(({ line, message, expected }) => {
+        const origin = converted.originOf(line);
+        return { ...origin, message: `in the blueprint of ${origin.key || "the project"}, ${message}`, remedy: expected };
+      }),
+    );
+  } catch (error) {
+    throw error instanceof ComposeFault ? refusal([{ ...error.place, message: error.message, remedy: error.remedy }]) : error;
+  }
+}
+
+/** As in Compose, a folder's override file counts only if no file is named. */
+function findFiles(named: string, overrides: readonly string[], computer: Computer) {
+  const isFolder = computer.inspect(named)?.isFolder === true;
+  const firstOf = (paths: readonly string[]) => paths.find((path) => computer.inspect(path) !== undefined);
+  const listed = isFolder ? computer.env["COMPOSE_FILE"]?.split(delimiter).filter(Boolean) : undefined;
+  if (listed?.length) return { files: [...listed.map((path) => resolve(named, path)), ...overrides], unread: [] };
+  const main = isFolder ? firstOf(usualNames.map((name) => join(named, name))) : named;
+  if (main === undefined) throw usage(`there is no compose.yaml in ${printable(named)}`, "name the Compose file");
+  const usual = firstOf(["yml", "yaml"].map((ending) => `${main.replace(/\.ya?ml$/, "")}.override.${ending}`));
+  if (usual === undefined || overrides.includes(usual)) return { files: [main, ...overrides], unread: [] };
+  if (isFolder) return { files: [main, usual, ...overrides], unread: [] };
+  const note: Note = {
+    kind: "changed",
+    file: usual,
+    line: 1,
+    message: "it is not read, as with compose -f",
+    remedy: "add it with --override",
+  };
+  return { files: [main, ...overrides], unread: [note] };
+}
+
+type Finding = Omit<Note, "kind">;
+
+/** Short where it lies below the current folder. */
+export const shownPath = (path: string): string => (relative(".", path).startsWith("..") ? path : relative(".", path));
+export const findingText = ({ file, line, message }: Finding): string => `${shownPath(file)}:${line}: ${message}`;
+export const findingLines = (findings: readonly Finding[]): readonly string[] =>
+  findings.flatMap((finding) => [`  ${findingText(finding)}`, `    ${finding.remedy}`]).map(printable);
+
+const refusal = (findings: readonly Finding[]): Failure =>
+  usage(
+    [`${counted(findings.length, "fault")} in the Compose project:`, ...findingLines(findings)].join("\n"),
+    "docs/guides/delivery/compose.md says what is carried over; nothing was changed",
+  );

@@ -1,0 +1,17 @@
+/** What the import needs of the computer that has the Compose file. All paths are absolute. */
+export interface Computer {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly home: string;
+  inspect(path: string): Found | undefined;
+  /** The first few thousand files below a folder, without those of dependencies and of git. */
+  listFiles(folder: string): readonly string[];
+  /** With LF line ends; or why it cannot be read. */
+  readText(path: string): string | { readonly cause: string };
+}
+
+export interface Found {
+  readonly isFolder: boolean;
+  /** A folder that has only a `.gitkeep` or the like counts as empty. */
+  readonly isEmpty: boolean;
+  readonly isExecutable: boolean;
+}

@@ -1,0 +1,208 @@
+/** Reads a project as `docker compose config` does: variables, override files, `include`, `extends` and profiles. */
+import { basename, dirname, join } from "node:path";
+import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
+import type { Computer } from "./computer.ts";
+import { absolutePath, longService, longSource, type Origin } from "./long-form.ts";
+import { merge } from "./merge.ts";
+import {
+  child,
+  ComposeFault,
+  entriesOf,
+  isTable,
+  isTrue,
+  itemsOf,
+  parseTree,
+  scalarText,
+  tableAt,
+  textAt,
+  textsOf,
+  withFields,
+} from "./tree.ts";
+import type { Entries, Node, Place } from "./tree.ts";
+
+/** All paths are absolute. */
+export interface Request {
+  /** Each is laid over those before it. The first one's folder is the project's. */
+  readonly files: readonly string[];
+  /** In place of `.env`. */
+  readonly envFiles: readonly string[];
+  readonly profiles: readonly string[];
+}
+
+export interface Project {
+  readonly name: string;
+  readonly folder: string;
+  /** In the long form. Its services include those whose profiles are not chosen. */
+  readonly root: Node;
+  /** Those that run, each with all of its variables in `environment`. */
+  readonly services: Entries;
+  /** Those of the shell, over those of `.env`. */
+  readonly variables: Computer["env"];
+  readonly warnings: readonly ComposeFault[];
+}
+
+/** Of `include` and `extends`, which may form a circle. */
+const filesMax = 200;
+
+const ofKubernetes = ["this is a manifest of Kubernetes", "docs/start/coming-from-kubernetes.md has the keys"] as const;
+
+/** Throws a ComposeFault. */
+export function readProject({ files, envFiles, profiles }: Request, computer: Computer): Project {
+  const reader = new Reader(computer);
+  const folder = dirname(files[0] ?? "");
+  const given = reader.readVariables(envFiles, folder, computer.env);
+  const written = files
+    .map((file) =>
+      textAt(
+        reader.parse(file, undefined, (text) => text),
+        "name",
+      ),
+    )
+    .findLast(Boolean);
+  const name = given["COMPOSE_PROJECT_NAME"] || reader.expand(written ?? "", wholeOf(files[0] ?? ""), given) || basename(folder);
+  const variables = { ...given, COMPOSE_PROJECT_NAME: name.toLowerCase().replaceAll(/[^a-z\d_-]/g, "") };
+  const root = reader.readFiles(files, folder, variables);
+  const chosen = profiles.length > 0 ? profiles : (given["COMPOSE_PROFILES"]?.split(",").map((each) => each.trim()) ?? []);
+  const services = [...entriesOf(child(root, "services"))].flatMap(([key, service]): [string, Node][] => {
+    const own = textsOf(child(service, "profiles"));
+    const isChosen = own.length === 0 || chosen.includes("*") || own.some((profile) => chosen.includes(profile));
+    return isChosen ? [[key, reader.withVariables(service, variables)]] : [];
+  });
+  return { name, folder, root, services: new Map(services), variables, warnings: reader.warnings };
+}
+
+const wholeOf = (file: string): Place => ({ file, line: 1, key: "" });
+
+const mapEntries = (node: Node | undefined, change: (entry: Node, name: string) => Node): Node | undefined =>
+  node &&
+  tableAt(
+    node,
+    [...entriesOf(node)].map(([name, entry]) => [name, change(entry, name)]),
+  );
+
+class Reader {
+  readonly warnings: ComposeFault[] = [];
+  readonly #computer: Computer;
+  #room = filesMax;
+
+  constructor(computer: Computer) {
+    this.#computer = computer;
+  }
+
+  /** `namedAt`: where another file names the first of them. */
+  readFiles(files: readonly string[], folder: string, variables: Computer["env"], namedAt?: Place): Node {
+    const origin = this.#originAt(folder);
+    let root: Node = { place: wholeOf(files[0] ?? ""), value: new Map() };
+    for (const file of files) {
+      const own = this.#readFile(file, origin, variables, namedAt);
+      const included = itemsOf(child(own, "include")).map((entry) => this.#readIncluded(entry, origin, variables));
+      const services = mapEntries(child(own, "services"), (service) => this.#extend(service, own, variables));
+      for (const layer of [...included, withFields(own, { services, include: undefined })]) root = merge(root, layer) ?? root;
+    }
+    return root;
+  }
+
+  /** `inherited` wins over the files. Without any, the folder's `.env` counts if there is one. */
+  readVariables(files: readonly string[], folder: string, inherited: Computer["env"], namedAt?: Place): Computer["env"] {
+    const usual = [join(folder, ".env")].filter((path) => this.#computer.inspect(path)?.isFolder === false);
+    return { ...this.#readEnvFiles(files.length > 0 ? files : usual, inherited, namedAt), ...inherited };
+  }
+
+  /** Adds the variables of its env files, and gives each name without a value that of the shell. */
+  withVariables(service: Node, variables: Computer["env"]): Node {
+    const [files, build] = [child(service, "env_file"), child(service, "build")];
+    const present = itemsOf(files).filter(
+      (file) => isTrue(child(file, "required"), true) || this.#computer.inspect(textAt(file, "path") ?? "") !== undefined,
+    );
+    const paths = present.map((file) => textAt(file, "path") ?? "");
+    const fromFiles = files && tableAt(files, Object.entries(this.#readEnvFiles(paths, variables, files.place)));
+    const inherit = (table: Node | undefined) =>
+      mapEntries(table, (node, name) =>
+        node.value === null && Object.hasOwn(variables, name) ? { ...node, value: variables[name] ?? null } : node,
+      );
+    return withFields(service, {
+      env_file: files && { ...files, value: present },
+      environment: merge(fromFiles, inherit(child(service, "environment")), "environment"),
+      build: build && withFields(build, { args: inherit(child(build, "args")) }),
+    });
+  }
+
+  parse(file: string, namedAt: Place | undefined, expand: (text: string, place: Place) => string): Node {
+    if (--this.#room < 0)
+      throw new ComposeFault(namedAt ?? wholeOf(file), "include or extends leads in a circle, or to too many files", "end it");
+    return parseTree(this.#readText(file, namedAt), file, expand);
+  }
+
+  expand(text: string, place: Place, variables: Computer["env"]): string {
+    if (!text.includes("$")) return text;
+    const expander = new EnvFiles(variables);
+    const expanded = expander.expand(text, place.key);
+    if (typeof expanded !== "string")
+      // In YAML single quotes do not keep a $, as they do in an env file.
+      throw new ComposeFault(place, expanded.message, expanded.hint.replace("put the value in single quotes, or ", ""));
+    if (expander.warnings.size > 0) {
+      const message = `${place.key} uses a variable that is not set, which counts as empty`;
+      this.warnings.push(new ComposeFault(place, message, "set it in .env, or write $$ for a plain $"));
+    }
+    return expanded;
+  }
+
+  #readFile(file: string, origin: Origin, variables: Computer["env"], namedAt: Place | undefined): Node {
+    const root = this.parse(file, namedAt, (text, place) => this.expand(text, place, variables));
+    if (child(root, "apiVersion") !== undefined) throw new ComposeFault(root.place, ...ofKubernetes);
+    return withFields(root, {
+      services: mapEntries(child(root, "services"), (service) => longService(service, origin)),
+      secrets: mapEntries(child(root, "secrets"), (secret) => longSource(secret, origin)),
+      configs: mapEntries(child(root, "configs"), (config) => longSource(config, origin)),
+    });
+  }
+
+  #readIncluded(entry: Node, origin: Origin, inherited: Computer["env"]): Node {
+    const pathsIn = (node: Node | undefined) => textsOf(node).map((path) => absolutePath(path, origin));
+    const long = isTable(entry) ? entry : tableAt(entry, [["path", entry]]);
+    const files = pathsIn(child(long, "path"));
+    const [folder = dirname(files[0] ?? "")] = pathsIn(child(long, "project_directory"));
+    const variables = this.readVariables(pathsIn(child(long, "env_file")), folder, inherited, entry.place);
+    return withFields(this.readFiles(files, folder, variables, entry.place), { name: undefined });
+  }
+
+  /** `root`: the file that has the service. `seen`: the services of that file that lead to it. */
+  #extend(service: Node, root: Node, variables: Computer["env"], seen: readonly Node[] = []): Node {
+    const order = child(service, "extends");
+    if (order === undefined) return service;
+    const [file, name = ""] = [textAt(order, "file"), scalarText(child(order, "service"))];
+    const home = file === undefined ? root : this.#readFile(file, this.#originAt(dirname(file)), variables, order.place);
+    const base = child(child(home, "services"), name);
+    if (base === undefined || seen.includes(base))
+      throw new ComposeFault(
+        order.place,
+        base ? "extends leads in a circle" : `there is no service ${name} to extend`,
+        "correct it",
+      );
+    return merge(this.#extend(base, home, variables, [...seen, base]), withFields(service, { extends: undefined })) ?? service;
+  }
+
+  #readEnvFiles(files: readonly string[], inherited: Computer["env"], namedAt: Place | undefined): Record<string, string> {
+    const reader = new EnvFiles(inherited);
+    for (const file of files) {
+      const fault = reader.read(this.#readText(file, namedAt));
+      if (fault !== undefined) throw new ComposeFault({ file, line: fault.line, key: "" }, fault.message, fault.hint);
+      for (const warning of reader.warnings) {
+        const [message = "", remedy = ""] = warning.split("; ");
+        this.warnings.push(new ComposeFault(wholeOf(file), message, remedy));
+      }
+      reader.warnings.clear();
+    }
+    return reader.plainVariables;
+  }
+
+  #readText(file: string, namedAt: Place | undefined): string {
+    const text = this.#computer.readText(file);
+    if (typeof text === "string") return text;
+    throw new ComposeFault(namedAt ?? wholeOf(file), `cannot read ${file}: ${text.cause}`, "name a text file in UTF-8 or UTF-16");
+  }
+
+  #originAt(folder: string): Origin {
+    return { folder, home: this.#computer.home, warn: (fault) => void this.warnings.push(fault) };
+  }
+}
