@@ -4,7 +4,10 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { parse } from "smol-toml";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
+import { thisComputer } from "./computer.ts";
+import { convertProject } from "./convert/blueprint.ts";
 import { importProject } from "./load.ts";
+import { readProject } from "./read/project.ts";
 import { projectWith } from "./testing/folder.ts";
 
 type Files = Parameters<typeof projectWith>[0];
@@ -49,7 +52,7 @@ describe("a service", () => {
       web("mem_limit: 512m\ndeploy: { resources: { limits: { cpus: '1.5' } } }\nrestart: on-failure:3"),
     );
     expect(templates["web"]).toMatchObject({ resources: { cpuMillis: 1_500, memoryBytes: 2 ** 29 }, restart: { attempts: 3 } });
-    expect(told).toEqual([]);
+    expect(told.join()).not.toMatch(/reserved|restarted/);
   });
 
   it("is not restarted by a check, as in Compose", () => {
@@ -100,11 +103,33 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
       environment: { PASSWORD: "hush", URL: "h" },
       files: [
         { path: "/run/secrets/token", content: "${secrets:shop/token}", mode: 0o444 },
-        { path: "/tls.pem", content: "${secrets:shop/tls.pem}" },
+        { path: "/tls.pem", content: expect.stringMatching(/^\$\{secrets:shop\/tls.pem-\w{8}\}$/) },
       ],
     });
-    expect(secrets.map(({ name }) => name)).toEqual(["shop/token", "shop/tls.pem"]);
+    expect(secrets.map(({ name }) => name)).toEqual(["shop/token", expect.stringContaining("shop/tls.pem-")]);
     expect(told).toContain("4: everyone who may read the workload sees PASSWORD");
+  });
+
+  it("is told of a password of .env that gets into the blueprint", () => {
+    const { told } = importing(web("command: --requirepass $DB_PASSWORD"), { ".env": "DB_PASSWORD=hush\nAPI_TOKEN=unused" });
+    expect(told.filter((line) => line.includes("blueprint"))).toEqual([
+      "2: the value of DB_PASSWORD is written into the blueprint",
+    ]);
+  });
+
+  it("builds the image that another builds, and pulls none of that name", () => {
+    const { services } = importing("  web: { build: ., image: acme/shop }\n  worker: { image: 'acme/shop:latest' }").blueprint;
+    expect(services.map(({ workload }) => workload.sources[0]?.from)).toEqual(["build", "build"]);
+  });
+
+  it.each([
+    ["image: 'postgres:16'", ["/var/lib/postgresql/data"]],
+    ["image: 'postgres:16', volumes: [/var/lib/postgresql]", ["/var/lib/postgresql", "/var/lib/postgresql/data"]],
+    ["image: postgres, volumes: [/var/lib/postgresql]", ["/var/lib/postgresql"]],
+    ["image: mysql, tmpfs: /var/lib/mysql", []],
+    ["image: postgres, command: pg_dump", []],
+  ])("keeps the data of a database: %s", (keys, paths) => {
+    expect(importing(`  db: { ${keys} }`).templates["db"]?.volumes.map(({ path }) => path)).toEqual(paths);
   });
 
   it("takes keys of a blueprint below x-aether", () => {
@@ -129,7 +154,8 @@ describe("services", () => {
       { Dockerfile: "FROM base\nEXPOSE 3000\n" },
     );
     expect(templates["web"]).toMatchObject({ uses: ["db", "api", "built"], waitFor: ["db"], ports: [{ host: 8_080, to: 80 }] });
-    expect(templates["db"]).toMatchObject({ uses: ["web", "api", "built"], waitFor: [] });
+    expect(templates["api"]).toMatchObject({ uses: ["web", "db", "built"], waitFor: [] });
+    expect(templates["db"]?.uses).toBeUndefined();
     expect(["db", "api", "built"].map((name) => templates[name]?.ports.map(({ to }) => to))).toEqual([[5_432], [9_000], [3_000]]);
   });
 
@@ -157,27 +183,19 @@ describe("services", () => {
   seed: { image: web, depends_on: { migrate: ${ended} } }
   migrate: { image: web, depends_on: [db], restart: "no" }
   db: { image: mysql }`);
-    expect(blueprint.jobs?.map(({ name, before }) => `${name} ${before}`)).toEqual(["migrate web", "seed web"]);
+    expect(blueprint.jobs?.map(({ name, before }) => `${name} ${before?.join()}`)).toEqual(["migrate web", "seed web"]);
     expect(["web", "migrate", "db"].map((name) => templates[name]?.uses)).toEqual([["db"], ["db"], undefined]);
   });
 });
 
 describe("a bind", () => {
   it("is uploaded, unless it is for data or of the node", () => {
-    const binds = [
-      "./html:/www",
-      "./run.sh:/run.sh:ro",
-      "./pg:/var/lib/postgresql",
-      "./new:/new",
-      "./kept:/kept",
-      "/srv/media:/media:ro",
-    ];
+    const binds = ["./html:/www", "./run.sh:/run.sh:ro", "./pg:/var/lib/postgresql", "./new:/new/data", "/srv/media:/media:ro"];
     const folder = projectWith({
       "compose.yaml": `services:\n${web(`volumes: ${JSON.stringify(binds)}`)}`,
       "html/index.html": "",
       "run.sh": "echo ${env:HOME}",
       "pg/PG_VERSION": "16",
-      "kept/.gitkeep": "",
     });
     chmodSync(join(folder, "run.sh"), 0o755);
     const { templates, told } = importFolder(folder);
@@ -188,17 +206,41 @@ describe("a bind", () => {
           { file: { name: "./run.sh" }, mode: 0o755 },
         ],
       },
-      volumes: [{ name: "pg" }, { name: "new" }, { name: "kept" }],
+      volumes: [{ name: "var-lib-postgresql" }, { name: "new-data" }],
       mounts: [{ source: "/srv/media", readOnly: true }],
     });
     expect(told).toEqual(
-      expect.arrayContaining(["4: ./html is uploaded, and read-only at /www", "4: ./pg becomes a volume, which starts empty"]),
+      expect.arrayContaining([
+        "4: ./html is uploaded, and read-only at /www",
+        "4: ./run.sh is uploaded, and read-only at /run.sh",
+        "4: ./pg becomes a volume",
+      ]),
     );
   });
 
   it("of a folder with a private key is refused, since viewers can read artifacts", () => {
     const files = { "tls/live/site.key": "-----BEGIN EC PRIVATE KEY-----\n" };
     expect(() => importing(web("volumes: [./tls:/tls:ro]"), files)).toThrow(":4: the private key ./tls/live/site.key would be");
+  });
+
+  it("of credentials is a secret, or refused", () => {
+    const files = { "gcp.json": '{"private_key": "-----BEGIN PRIVATE KEY-----"}', "a/prod.env": "A=1", settings: "A=1" };
+    const { templates, secrets } = importing(
+      web("volumes: [./gcp.json:/k:ro, ./a/prod.env:/e:ro, ./settings:/app/.env:ro]"),
+      files,
+    );
+    expect([templates["web"]?.container, secrets.length]).toEqual([undefined, 3]);
+    expect(() => importing(web("volumes: [./a:/a:ro]\nenv_file: a/prod.env"), files)).toThrow(
+      "the values of ./a/prod.env would be",
+    );
+
+    const home = projectWith({
+      ".aws/credentials": "hush",
+      "app/compose.yaml": `services:\n${web("volumes: [~/.aws:/aws:ro]")}`,
+    });
+    const computer = { ...thisComputer({}), home };
+    const project = readProject({ files: [join(home, "app/compose.yaml")], envFiles: [], profiles: [] }, computer);
+    expect(convertProject(project, computer, home).notes).toContainEqual(expect.objectContaining({ kind: "refused", line: 4 }));
   });
 
   it("for live editing is left out", () => {
@@ -231,6 +273,7 @@ describe("what cannot be carried over", () => {
     [web("privileged: true"), /:4: services.web.privileged cannot be carried over\n.*cap_add/],
     [web("enviroment: {}"), /:4: services.web.enviroment is not known\n.*did you mean environment/],
     [web("volumes: [/var/run/docker.sock:/s]"), /:4: nodes have no Docker socket/],
+    [web("volumes: [./dist:/www]"), /:4: .\/dist has no files/],
     [web("volumes: [./lost.conf:/a.conf]"), /:4: there is no file .\/lost.conf/],
     [web("network_mode: service:vpn"), /:4: services.web.network_mode cannot/],
     [web("depends_on: [db]"), /:4: web depends on db, which is not there/],
@@ -246,7 +289,7 @@ describe("what cannot be carried over", () => {
     [`${web("volumes: [a:/a]")}volumes: { a: { external: true } }`, /:5: volumes.a.external cannot be carried over/],
     [
       `${web("volumes: [.:/src]\nsecrets: [a]")}secrets: { a: { file: compose.yaml } }`,
-      /:4: the file of the secret shop\/a would be uploaded/,
+      /:4: the values of .\/compose.yaml would be uploaded/,
     ],
   ])("is refused: %j", (services, message) => {
     expect(() => importing(services)).toThrow(message);

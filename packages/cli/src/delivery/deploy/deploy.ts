@@ -47,9 +47,12 @@ export const run: Run = async (call, shell) => {
     // What would be refused is refused before anything is uploaded.
     const planned = await submit(blueprint, connection, call, shell, true);
     const preview = buildPreview(blueprint, planned);
-    if (!isDry && "storeSecrets" in blueprint) await blueprint.storeSecrets(connection.api);
+    const requireAgents = () => checkAgents({ connection, call, shell }, planned);
+    // A Compose project's secrets are stored after the last refusal, and before missing secrets are warned of.
+    const storesSecrets = !isDry && "storeSecrets" in blueprint;
+    if (storesSecrets) await requireAgents().then(() => blueprint.storeSecrets(connection.api));
     const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
-    await checkAgents({ connection, call, shell }, planned);
+    if (!storesSecrets) await requireAgents();
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
     const result = {
       application: name,

@@ -99,7 +99,7 @@ export const runKeys = {
     is.names(Name, 32),
     '["db"]',
     "all of `uses`, for up to 30 s",
-    "Those of `uses` that must have a ready instance before each start, for up to 10 minutes.",
+    "Those of `uses` that must have a ready instance before a start: for up to 10 minutes at the first, then 30 s.",
   ),
   host_aliases: key(
     is.textTable(Name, "a table of names of services"),

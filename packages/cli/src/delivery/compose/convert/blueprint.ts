@@ -14,6 +14,7 @@ import {
   convertPrivileges,
   convertRestart,
   convertStop,
+  isPassword,
 } from "./container.ts";
 import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
@@ -57,7 +58,10 @@ export function convertProject(project: Project, computer: Computer, target: str
         );
     // A job is never restarted for ever, so this says nothing new of one.
     if (textAt(service, "restart") === "no") take("restart");
-    const shown = Object.entries(storage.convert(take, nameOf(key))).map(([list, entries]) => [list, unlessEmpty(entries)]);
+    const shown = Object.entries(storage.convert(take, service, nameOf(key))).map(([list, entries]) => [
+      list,
+      unlessEmpty(entries),
+    ]);
     tables.set(key, {
       name: nameOf(key),
       ...convertImage(c, take, service),
@@ -88,8 +92,10 @@ export function convertProject(project: Project, computer: Computer, target: str
   storage.finish((service) => Number([...tables.values()].find((table) => table["name"] === service)?.["instances"] ?? 1));
   fillDefaults(c, tables, dependencies.jobs);
   c.reportLeftovers();
+  const rendered = render(project, name, tables, dependencies.jobs);
+  notePasswords(c, rendered);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  return { name, notes, secrets: [...c.secrets.values()], ...render(project, name, tables, dependencies.jobs) };
+  return { name, notes, secrets: [...c.secrets.values()], ...rendered };
 }
 
 function checkTop(c: Conversion): void {
@@ -165,6 +171,7 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
   );
   fill("cpu", assumedLimits.cpu, `${assumedLimits.cpu} cores are reserved, and are the limit`, "set cpus");
   fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
+  c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
   const open = [...tables].filter(
     ([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["host"] === undefined),
   );
@@ -173,8 +180,24 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
       "changed",
       place,
       `${open.map(([name]) => name).join(", ")}: each port that is not published is open at a free port of the node`,
-      "keep strangers from the nodes' network",
+      "let only the nodes reach each other's ports from 20000 to 31999",
     );
+}
+
+/** `.env` is kept out of git, and a blueprint is not. A variable may have gone into a command, a check or a build's arguments. */
+function notePasswords(c: Conversion, { text, originOf }: Pick<Converted, "text" | "originOf">): void {
+  const lines = text.split("\n");
+  for (const [name, value = ""] of Object.entries(c.project.variables)) {
+    if (value.length < 4 || !isPassword(name, value)) continue;
+    const at = lines.findIndex((line) => line.includes(JSON.stringify(value).slice(1, -1)));
+    if (at >= 0)
+      c.note(
+        "changed",
+        originOf(at + 1),
+        `the value of ${name} is written into the blueprint`,
+        "keep that out of git, or use a secret",
+      );
+  }
 }
 
 function render({ root, services }: Project, name: string, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {

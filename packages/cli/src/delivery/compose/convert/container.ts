@@ -1,7 +1,7 @@
 /** What a service runs, and how: image, command, variables, limits, privileges and checks. */
 import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
 import { isRemote } from "../read/long-form.ts";
-import { entriesOf, isTrue, itemsOf, scalarText, textsOf, type Node } from "../read/tree.ts";
+import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { literal, sizeOf, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
 
 const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
@@ -12,7 +12,13 @@ const textTable = (node: Node | undefined, write = literal): Record<string, stri
   );
 
 export function convertImage(c: Conversion, take: Take, service: Node): Table {
-  const [image, build] = [literalOf(take("image")), take("build")];
+  const image = literalOf(take("image"));
+  // Compose finds an image that another service builds on the same computer. A registry may have a stranger's under that name.
+  const tagOf = (one: Node) => textAt(one, "image")?.replace(/:latest$/, "");
+  const builds = [...c.project.services.values()].flatMap((other) =>
+    image && tagOf(other) === tagOf(service) ? (child(other, "build") ?? []) : [],
+  );
+  const build = take("build") ?? builds[0];
   if (build === undefined) {
     if (!image) return c.note("refused", service.place, `${service.place.key} has neither image nor build`, "add one") ?? {};
     const [first = "", second] = image.split("/");
@@ -68,7 +74,7 @@ export function convertEnvironment(c: Conversion, take: Take): Table {
   return { env_file: unlessEmpty(paths.map((path) => c.pathOf(path))), environment: unlessEmpty(Object.fromEntries(own)) };
 }
 
-const isPassword = (name: string, value: string): boolean =>
+export const isPassword = (name: string, value: string): boolean =>
   (/PASS|SECRET|TOKEN|_KEY$|_PWD?$/i.test(name) || /:\/\/[^\s/:]*:[^\s/]+@/.test(value)) &&
   !/^$|^\/run\/secrets\/|\$\{secrets:/.test(value);
 

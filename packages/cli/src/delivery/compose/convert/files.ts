@@ -1,7 +1,8 @@
-/** Secrets, configs and single bound files. */
-import { basename } from "node:path";
+/** Secrets, configs, and the bound files and folders that are uploaded. Viewers can read artifacts, so credentials stay out of them. */
+import { hash } from "node:crypto";
+import { basename, join, relative, sep } from "node:path";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
-import { child, isTrue, itemsOf, scalarText, type Node } from "../read/tree.ts";
+import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, type Node } from "../read/tree.ts";
 import { withSecrets, type Conversion, type Table, type Take, type WantedSecret } from "./conversion.ts";
 
 /** The lists of a service that show something in its container. */
@@ -49,7 +50,12 @@ export function convertGrants(c: Conversion, take: Take, shown: Shown, applicati
         const own = isTrue(source("external")) ? (realName ?? name) : secretName(application, name);
         showSecret(c, shown, { name: own, file, variable }, path, mode ?? "444", entry);
       } else if (file !== undefined) showFile(c, shown, { file, path, mode, application }, entry);
-      else shown.files.push({ path, content: withSecrets(content ?? c.project.variables[variable ?? ""] ?? ""), mode });
+      else {
+        const text = content ?? c.project.variables[variable ?? ""];
+        if (text === undefined)
+          c.note("refused", declared.place, `the config ${name} has no content`, "set its variable, or name a file");
+        shown.files.push({ path, content: withSecrets(text ?? ""), mode });
+      }
     }
 }
 
@@ -60,16 +66,60 @@ interface OwnFile {
   readonly application: string;
 }
 
-/** As an asset, whose bytes nothing interprets. Viewers can read artifacts, so a key or an env file becomes a secret. */
-export function showFile(c: Conversion, shown: Shown, { file, path, mode, application }: OwnFile, origin: Node): void {
-  const found = c.computer.inspect(file);
-  if (found?.isEmpty === true) shown.files.push({ path, content: "", mode });
-  else if (/^\.env(?:\.|$)/.test(basename(file)) || holdsKey(c, file))
-    showSecret(c, shown, { name: secretName(application, basename(file).replace(/^\./, "")), file }, path, mode, origin);
-  else shown.assets.push({ source: c.pathOf(file), path, mode: mode ?? (found?.isExecutable === true ? "755" : undefined) });
+const envName = /^\.env(?:\.|$)|\.env$/;
+/** Packing a folder leaves these out. */
+const unpackedName = /^\.env(?:\.|$)/;
+const keyName = /\.(?:key|pem|json)$|^id_|_key$/;
+
+/** Such as `~/.aws` and `~/.kube/config`. */
+const isPersonal = ({ computer, project }: Conversion, path: string): boolean =>
+  path.startsWith(join(computer.home, sep) + ".") && !(path + sep).startsWith(project.folder + sep);
+
+function readKey({ computer }: Conversion, file: string): string | undefined {
+  const text = computer.readText(file);
+  return typeof text === "string" && /-----BEGIN [A-Z ]*PRIVATE KEY/.test(text) ? text : undefined;
 }
 
-export function holdsKey({ computer }: Conversion, file: string): boolean {
-  const text = computer.readText(file);
-  return typeof text === "string" && /^-----BEGIN [A-Z ]*PRIVATE KEY/m.test(text);
+/** As an asset, whose bytes nothing interprets; or as a secret, if it is a key, an env file or a personal one. */
+export function showFile(c: Conversion, shown: Shown, { file, path, mode, application }: OwnFile, origin: Node): undefined {
+  const [found, key] = [c.computer.inspect(file), readKey(c, file)];
+  if (found?.isEmpty === true) return void shown.files.push({ path, content: "", mode });
+  if (key === undefined && !isPersonal(c, file) && ![file, path].some((each) => envName.test(basename(each)))) {
+    shown.assets.push({ source: c.pathOf(file), path, mode: mode ?? (found?.isExecutable === true ? "755" : undefined) });
+    return noteUpload(c, file, path, origin);
+  }
+  const title = relative(isPersonal(c, file) ? c.computer.home : c.project.folder, file).replace(/^[./\\]+/, "");
+  // A deployment changes no secret. So a renewed key is another secret, which comes and goes with its certificate's release.
+  const name = secretName(application, key === undefined ? title : `${title}-${hash("sha256", key).slice(0, 8)}`);
+  showSecret(c, shown, { name, file }, path, mode, origin);
+  c.note("changed", origin.place, `${c.pathOf(file)} becomes the secret ${name}`, "it is read-only in the container");
 }
+
+export function showFolder(c: Conversion, shown: Shown, folder: string, path: string, origin: Node): undefined {
+  const refuse = (what: string) =>
+    c.note(
+      "refused",
+      origin.place,
+      `${what} would be uploaded with this folder`,
+      "bind its files one by one, or move that out of it",
+    );
+  if (isPersonal(c, folder)) return refuse("your own credentials");
+  const secrets = [...entriesOf(child(c.project.root, "secrets")).values()].map((secret) => textAt(secret, "file"));
+  for (const file of c.computer.listFiles(folder)) {
+    if (unpackedName.test(basename(file))) {
+      if (basename(file) === ".env")
+        c.note("changed", origin.place, `${c.pathOf(file)} is left out of this folder`, "bind it by itself");
+    } else if (secrets.includes(file) || c.project.envFiles.has(file)) refuse(`the values of ${c.pathOf(file)}`);
+    else if (keyName.test(basename(file)) && readKey(c, file) !== undefined) refuse(`the private key ${c.pathOf(file)}`);
+  }
+  shown.assets.push({ source: c.pathOf(folder), path });
+  noteUpload(c, folder, path, origin);
+}
+
+const noteUpload = (c: Conversion, source: string, path: string, { place }: Node) =>
+  c.note(
+    "changed",
+    place,
+    `${c.pathOf(source)} is uploaded, and read-only at ${path}`,
+    "viewers of the cluster can read it; for data use a named volume, and for passwords secrets",
+  );

@@ -43,7 +43,8 @@ const leftOut: Readonly<Record<string, string>> = {
     "the node's agent owns its cgroup and storage",
   "service.device_cgroup_rules": "name each device in devices",
   "service.mac_address network-use.*": "a container has no fixed address: others must use the service's name",
-  "service.healthcheck service.ports service.expose service.restart": "a job runs to its end once, and serves nobody",
+  "service.healthcheck service.ports service.expose service.restart service.scale service.network_mode":
+    "a job runs to its end once, and serves nobody",
   "deploy.placement": "write x-aether: {constraints: {labels: {KEY: VALUE}}}",
   "deploy.update_config deploy.rollback_config": "write x-aether: {deployment: {strategy: rolling}}",
   "deploy.* restart_policy.* resources.* limits.*": "docs/reference/blueprint-toml.md has the keys for x-aether",

@@ -2,26 +2,13 @@
 import { resolve } from "node:path";
 import { child, entriesOf, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import type { Conversion, Table, Take } from "./conversion.ts";
+import { recogniseImage } from "./known-images.ts";
 
 interface Port {
   readonly to: number;
   readonly protocol: string;
   readonly host?: number | undefined;
 }
-
-/** By the last part of an image's name. */
-const usualPorts: readonly (readonly [RegExp, number])[] = [
-  [/^(?:postgres(?:ql)?|postgis|pgvector|timescaledb)$/, 5_432],
-  [/^(?:mysql|mariadb)$/, 3_306],
-  [/^(?:redis|valkey)$/, 6_379],
-  [/^mongo(?:db)?$/, 27_017],
-  [/^memcached$/, 11_211],
-  [/^rabbitmq$/, 5_672],
-  [/^nats$/, 4_222],
-  [/^(?:elasticsearch|opensearch)$/, 9_200],
-  [/^azure-sql-edge$/, 1_433],
-  [/^(?:nginx|httpd)$/, 80],
-];
 
 /** The texts in which a service may name others: its variables, its command, and the single files that it is given. */
 export function readMentions({ computer, project }: Conversion, service: Node): string {
@@ -133,12 +120,8 @@ function parseExposed(text: string): readonly Port[] {
 function guessPorts({ computer, project }: Conversion, service: Node): readonly Port[] {
   const build = child(service, "build");
   if (build === undefined) {
-    const name = (textAt(service, "image") ?? "").replace(/@.*/, "").split("/").at(-1)?.split(":")[0] ?? "";
-    // With another command it may be a client, such as one that makes backups.
-    const isServer =
-      child(service, "entrypoint") === undefined &&
-      /^(?:-|$|\S*(?:server|postgres|d)$)/.test(textsOf(child(service, "command"))[0] ?? "");
-    return usualPorts.flatMap(([pattern, to]) => (isServer && pattern.test(name) ? { to, protocol: "tcp" } : []));
+    const to = recogniseImage(service)?.port;
+    return to === undefined ? [] : [{ to, protocol: "tcp" }];
   }
   // A worker often has the image of a web server, with another command.
   if (["entrypoint", "command"].some((key) => child(service, key) !== undefined)) return [];

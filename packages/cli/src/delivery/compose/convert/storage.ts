@@ -2,18 +2,18 @@
  * A service's `volumes` and `tmpfs`. What a program writes is kept or fails, and is never lost without a word: a bound folder becomes a
  * volume if it looks like data, and otherwise a copy that is read-only.
  */
-import { basename, extname, sep } from "node:path";
+import { extname, sep } from "node:path";
 import { toName } from "../../../workloads/import/workload-file.ts";
 import { ownPathMark } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./conversion.ts";
-import { convertGrants, holdsKey, showFile, type Shown } from "./files.ts";
+import { convertGrants, showFile, showFolder, type Shown } from "./files.ts";
+import { recogniseImage } from "./known-images.ts";
 
 const assumedSize = "5GiB";
 const dataPath = /^\/var\/lib\/|\/(?:data|db|database|pgdata|storage|uploads)(?:\/|$)/;
 /** An anonymous volume here is meant to keep what the image has, which a volume of Aether would hide. */
 const dependencyPath = /\/(?:node_modules|vendor|\.?venv)$/;
-const keyName = /\.(?:key|pem)$|^id_|_key$/;
 
 const isInside = (path: string, folder: string, separator = "/"): boolean => path.startsWith(folder + separator);
 
@@ -31,14 +31,13 @@ export class Storage {
   readonly #application: string;
   /** By the volume's name, or the path of the bound folder. */
   readonly #uses = new Map<string, VolumeUse[]>();
-  readonly #shipped = new Map<string, Node>();
 
   constructor(c: Conversion, application: string) {
     [this.#c, this.#application] = [c, application];
   }
 
   /** `service`: its name in the blueprint. */
-  convert(take: Take, service: string): Shown {
+  convert(take: Take, origin: Node, service: string): Shown {
     const c = this.#c;
     const shown: Shown = { files: [], assets: [], volumes: [], mounts: [], tmpfs: [] };
     convertGrants(c, take, shown, this.#application);
@@ -70,10 +69,15 @@ export class Storage {
           `the volume at ${path} is left out`,
           "the image's own folder shows, and is new at each start",
         );
-      else if (source === undefined) this.#addVolume(mount, `${service} ${path}`, basename(path));
+      else if (source === undefined) this.#addVolume(mount, `${service} ${path}`, path);
       else this.#addNamed(mount, source);
     }
     this.#addTmpfs(take, shown);
+    const path =
+      child(child(origin, "environment"), "PGDATA") && shown.volumes.length > 0 ? undefined : recogniseImage(origin)?.dataPath;
+    const kept = [...shown.volumes, ...shown.mounts, ...shown.tmpfs].map((one) => `${String(one["path"])}/`);
+    if (path !== undefined && !kept.some((one) => isInside(one, path)))
+      this.#addVolume({ service, entry: origin, isReadOnly: false, path, shown }, `${service} ${path}`, path);
     return shown;
   }
 
@@ -90,7 +94,7 @@ export class Storage {
       if (instancesOf(writer.service) > 1)
         refuse(writer, `each instance of ${writer.service} would have its own copy of ${what}`, "run one instance");
       if (writer.isReadOnly)
-        refuse(writer, `no service writes to ${what}, so it would stay empty`, "bind a folder that has files");
+        refuse(writer, `no service writes to ${what}, so it would stay empty`, "remove it, or let one service write");
       const { name, size, driver, location, options } = writer.table;
       for (const { table } of [first, ...others].filter((use) => use !== writer)) {
         const reader = {
@@ -107,44 +111,30 @@ export class Storage {
         Object.assign(table, reader);
       }
     }
-    for (const [folder, { place }] of this.#shipped)
-      for (const { name, file = "" } of c.secrets.values())
-        if (isInside(file, folder, sep) && !basename(file).startsWith(".env"))
-          c.note(
-            "refused",
-            place,
-            `the file of the secret ${name} would be uploaded with this folder`,
-            "move it out of the folder",
-          );
   }
 
   #bind(mount: Mount, source: string): undefined {
-    const [c, { entry, isReadOnly, path, shown }] = [this.#c, mount];
+    const [c, { entry, path, shown }] = [this.#c, mount];
     const isOwn = isTrue(child(entry, ownPathMark)) || isInside(source + sep, c.project.folder, sep);
     if (!isOwn) return this.#bindOfNode(mount, source);
     const [found, written] = [c.computer.inspect(source), c.pathOf(source)];
-    const changed = (message: string, remedy: string) => c.note("changed", entry.place, message, remedy);
+    if (found?.isFolder === false) return showFile(c, shown, { file: source, path, application: this.#application }, entry);
     if (found === undefined && /^\.\w{1,5}$/.test(extname(path)) && extname(path) !== ".d")
       return c.note("refused", entry.place, `there is no file ${written}`, "make it, or correct the path");
-    if (found === undefined || (found.isFolder && (found.isEmpty || this.#isData(source)))) {
-      const remedy = found?.isEmpty === false ? "to bring its files: aether workload cp FOLDER SERVICE:PATH" : "it stays on the node of its service";
-      changed(`${written} becomes a volume, which starts empty`, remedy);
-      this.#addVolume(mount, source, basename(source));
+    // Only the Compose file decides this. If the folder's content did, the next computer to deploy could take a volume from its service.
+    if (this.#isData(source)) {
+      c.note("changed", entry.place, `${written} becomes a volume`, "to bring its files: aether workload cp FOLDER SERVICE:PATH");
+      this.#addVolume(mount, source, path);
       return;
     }
-    if (!isReadOnly)
-      changed(
-        `${written} is uploaded, and read-only at ${path}`,
-        "if the program writes there, use a named volume; else add :ro",
+    if (found === undefined || found.isEmpty)
+      return c.note(
+        "refused",
+        entry.place,
+        `${written} has no files`,
+        "fill it; or, if the program writes there, use a named volume",
       );
-    if (!found.isFolder) return void showFile(c, shown, { file: source, path, application: this.#application }, entry);
-    const key = c.computer.listFiles(source).find((file) => keyName.test(basename(file)) && holdsKey(c, file));
-    if (key !== undefined) {
-      const remedy = "bind the folder's files one by one: a key then becomes a secret";
-      c.note("refused", entry.place, `the private key ${c.pathOf(key)} would be uploaded with this folder`, remedy);
-    }
-    shown.assets.push({ source: c.pathOf(source), path });
-    this.#shipped.set(source, entry);
+    return showFolder(c, shown, source, path, entry);
   }
 
   /** Whether some service may write to this folder at a path that is usual for data. */
@@ -200,8 +190,7 @@ export class Storage {
     overrides: Table = {},
     origin = entry,
   ): void {
-    const plain = toName(title, "volume");
-    const name = shown.volumes.some((other) => other["name"] === plain) ? toName(path, "volume") : plain;
+    const name = toName(title, "volume");
     const table = { name, path, size: assumedSize, ...overrides };
     shown.volumes.push(table);
     this.#uses.set(key, [...(this.#uses.get(key) ?? []), { service, entry, isReadOnly, table }]);
@@ -209,8 +198,15 @@ export class Storage {
       this.#c.note(
         "assumed",
         origin.place,
-        `the volume ${name} reserves ${assumedSize}, and starts empty`,
+        `the volume ${name} reserves ${assumedSize}`,
         "a named one takes x-aether: {size: 20GiB}",
+      );
+    if (!isReadOnly && !("volume" in overrides))
+      this.#c.note(
+        "changed",
+        entry.place,
+        `the volume at ${path} starts empty`,
+        "what the image has there must be copied by its entrypoint",
       );
   }
 

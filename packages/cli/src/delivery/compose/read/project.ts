@@ -38,6 +38,8 @@ export interface Project {
   readonly services: Entries;
   /** Those of the shell, over those of `.env`. */
   readonly variables: Computer["env"];
+  /** All that were read. */
+  readonly envFiles: ReadonlySet<string>;
   readonly warnings: readonly ComposeFault[];
 }
 
@@ -68,7 +70,7 @@ export function readProject({ files, envFiles, profiles }: Request, computer: Co
     const isChosen = own.length === 0 || chosen.includes("*") || own.some((profile) => chosen.includes(profile));
     return isChosen ? [[key, reader.withVariables(service, variables)]] : [];
   });
-  return { name, folder, root, services: new Map(services), variables, warnings: reader.warnings };
+  return { name, folder, root, services: new Map(services), variables, envFiles: reader.envFiles, warnings: reader.warnings };
 }
 
 const wholeOf = (file: string): Place => ({ file, line: 1, key: "" });
@@ -82,6 +84,7 @@ const mapEntries = (node: Node | undefined, change: (entry: Node, name: string) 
 
 class Reader {
   readonly warnings: ComposeFault[] = [];
+  readonly envFiles = new Set<string>();
   readonly #computer: Computer;
   #room = filesMax;
 
@@ -185,6 +188,7 @@ class Reader {
   #readEnvFiles(files: readonly string[], inherited: Computer["env"], namedAt: Place | undefined): Record<string, string> {
     const reader = new EnvFiles(inherited);
     for (const file of files) {
+      this.envFiles.add(file);
       const fault = reader.read(this.#readText(file, namedAt));
       if (fault !== undefined) throw new ComposeFault({ file, line: fault.line, key: "" }, fault.message, fault.hint);
       for (const warning of reader.warnings) {

@@ -20,19 +20,19 @@ it("an alias has its service's address, if that has one", () => {
   expect(names).toEqual({ "shop-db": "240.0.0.1", db: "240.0.0.1" });
 });
 
-it("a task waits long for the services of wait_for, and not for the others that it uses", () => {
+it("a first start waits long for the services of wait_for, and not for the others that it uses", () => {
   let now = 0;
   const names = namesWith(() => now);
-  const awaited = (id: string, waitFor?: readonly string[]) => {
+  const awaited = (id: string, waitFor?: readonly string[], serviceVariables?: object) => {
     const { template } = specOf({}, { uses: ["cache", "db"], ...(waitFor && { waitFor }) });
-    return names.awaitedBy({ id, workload: "web", tenant: null, template } as Task);
+    return names.awaitedBy({ id, workload: "web", tenant: null, template, serviceVariables } as Task);
   };
-  const all = () => [awaited("a"), awaited("b", ["db"]), awaited("c", [])];
-  expect(all()).toEqual(["cache", "db", undefined]);
+  const all = () => [awaited("a"), awaited("b", ["db"]), awaited("c", []), awaited("restarted", ["db"], {})];
+  expect(all()).toEqual(["cache", "db", undefined, "db"]);
   now = 599_000;
-  expect(all()).toEqual([undefined, "db", undefined]);
+  expect(all()).toEqual([undefined, "db", undefined, undefined]);
   now = 600_000;
-  expect(all()).toEqual([undefined, undefined, undefined]);
+  expect(all()).toEqual([undefined, undefined, undefined, undefined]);
 });
 
 it("below feature level 6 a task waits for no lasting address, and none takes the name of a host that it knows", async () => {

@@ -122,7 +122,7 @@ export class NodeNames {
    * Returns a used service for which the task's start should still wait, because it has no healthy instance or no lasting address yet. A
    * task does not wait for instances of its own service. The wait is counted from the first call that finds such a service.
    */
-  awaitedBy({ id, workload, tenant, template }: Task): string | undefined {
+  awaitedBy({ id, workload, tenant, template, serviceVariables: ofLastStart }: Task): string | undefined {
     const { directory } = this;
     const absent = (template.waitFor ?? template.uses)?.find(
       (service) =>
@@ -135,7 +135,8 @@ export class NodeNames {
     this.#waitingSince.set(id, since);
     // A missing address is worth the long wait only to a workload that has it in its command or variables.
     const usualMs = absent !== undefined || template.references ? waitMsMax.instance : waitMsMax.address;
-    const limitMs = template.waitFor?.includes(awaited) === true ? waitMsMax.named : usualMs;
+    // Only a first start waits long. What has served before must come back soon after a crash, whatever it depends on.
+    const limitMs = ofLastStart === undefined && template.waitFor?.includes(awaited) === true ? waitMsMax.named : usualMs;
     return this.#o.clock.now() - since < limitMs ? awaited : undefined;
   }
 

@@ -27,7 +27,7 @@ export class Networks {
 
   /** Makes what is missing, and resolves with the options of `podman run`. `mac` is for the VLAN. */
   async options(
-    task: Pick<Task, "tenant" | "vlan"> & Partial<Pick<Task, "host" | "ports">>,
+    task: Pick<Task, "tenant" | "vlan"> & Partial<Pick<Task, "host" | "ports" | "template">>,
     mac?: string,
   ): Promise<readonly string[]> {
     const { tenant, vlan, host = "", ports = {} } = task;
@@ -44,11 +44,13 @@ export class Networks {
     const nat = await this.#make(natName(tenant), ...natOptions);
     if (bridge === null) return [`--network=${nat}`];
     const tagged = await this.#make(`aether-vlan${vlan}`, "--driver=macvlan", `--opt=parent=${bridge}`, "--ipam-driver=none");
+    // podman refuses a capability that is both added and dropped by name.
+    const added = ["NET_ADMIN", "NET_RAW"].filter((name) => task.template?.container?.dropCapabilities?.includes(name) !== true);
     // Like a machine, the container sets its own address in the VLAN.
     return [
       `--network=${nat}:interface_name=eth0`,
       `--network=${tagged}:interface_name=eth1${mac === undefined ? "" : `,mac=${mac}`}`,
-      "--cap-add=NET_ADMIN,NET_RAW",
+      ...(added.length === 0 ? [] : [`--cap-add=${added.join(",")}`]),
     ];
   }
 

@@ -59,5 +59,6 @@ it("assets are read-only copies, with a place for what is mounted inside them", 
   expect(readFileSync(join(folder, "index.html"), "utf8")).toBe("hello");
   expect([statSync(join(folder, "cache")).isDirectory(), statSync(join(folder, "get/site.tar")).size]).toEqual([true, 0]);
   expect([statSync(file).mode & 0o777, readFileSync(file).equals(readFileSync(archive))]).toEqual([0o755, true]);
+  expect(taskOptions(task, noInputs).at(-1)).toMatch(/site.tar",ro=true,relabel=private,U=true$/);
   expect(taskOptions(task, noInputs)).toContain(`--mount=type=bind,"source=${folder}","target=/www",ro=true,relabel=private`);
 });

@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { isIPv6 } from "node:net";
+import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { isReader } from "@aether/core/internal/workloads/spec/storage";
 import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
@@ -84,7 +85,10 @@ function containerOptions(task: Task): readonly string[] {
     ...tmpfs.map(({ path, sizeBytes = resources.memoryBytes }) =>
       ["--mount=type=tmpfs", csvField(`target=${path}`), `tmpfs-size=${sizeBytes}`, "tmpfs-mode=1777", "notmpcopyup"].join(","),
     ),
-    ...assets.map(({ path }, at) => bind(assetPath(task, at), path, "ro=true", "relabel=private")),
+    // Everybody may read an unpacked folder. A single file has its own mode, so it belongs to the image's user, as `files` do.
+    ...assets.map(({ file, path }, at) =>
+      bind(assetPath(task, at), path, "ro=true", "relabel=private", ...(isPackedFolder(file.name) ? [] : ["U=true"])),
+    ),
   ];
 }
 
