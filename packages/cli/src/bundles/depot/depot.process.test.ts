@@ -1,6 +1,6 @@
 /** The depot on a real cluster, through the command. The hosts are folders, on which the shipped agent runs the launcher. */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
@@ -122,6 +122,22 @@ describe("the depot", { timeout: 300_000 }, () => {
     expect([(await roleOf("shared"))?.why, readdirSync(shared.root)]).toEqual(["its agent has AETHER_REBOOT=off", ["etc"]]);
     await says("node label shared role-bundle=");
     await expect.poll(() => roleOf("shared"), patiently).toBeUndefined();
+  });
+
+  it("hands a role's password to the node that pulls it, once the secret is stored", async () => {
+    const settings = { accounts: [{ name: "ops", password_from: "onramp-password" }] };
+    await says(`bundle push ${await archive(bundleOf(1, { role: "ops", components: [{ kind: "service_account", settings }] }))}`);
+    const box = await joinBox("ops", "--role-bundle ops");
+    appendFileSync(join(box.root, "etc/passwd"), "ops:x:990:990::/nonexistent:/usr/sbin/nologin\n");
+    mkdirSync(join(box.root, "usr/sbin"), { recursive: true });
+    writeFileSync(join(box.root, "usr/sbin/chpasswd"), '#!/bin/sh\nread -r line; echo "$line" >etc/shadow\n', { mode: 0o755 });
+    box.boot();
+    const path = "role-bundles/ops/onramp-password";
+    await expect.poll(async () => (await roleOf("ops"))?.why, patiently).toContain(`aether secret set ${path} -`);
+    writeFileSync(join(operator.folder, "password"), "open sesame\n");
+    await says(`secret set ${path} @${join(operator.folder, "password")}`);
+    await awaitState("ops", "installed");
+    expect(readFileSync(join(box.root, "etc/shadow"), "utf8")).toBe("ops:open sesame\n");
   });
 
   it("rolls out a new version with only its new blobs, while a new host takes the one that is proven", async () => {

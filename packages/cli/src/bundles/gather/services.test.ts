@@ -31,7 +31,7 @@ aether_ops: {version: v1, ref: main, onramp_password: x}`);
 it("Docker is Debian's, and the values of daemon.json keep their types", async () => {
   const { settings, debs } = await makeGatherBench().gather(
     "docker",
-    'docker: {daemon: {mtu: 9000, ipv6: false, log-opts: {max-file: "3"}}}',
+    'docker: {daemon: {mtu: 9000, debug: null, ipv6: false, log-opts: {max-file: "3"}}}',
   );
   expect([settings, debs]).toEqual([
     { daemon: { mtu: 9000, ipv6: false, "log-opts": { "max-file": "3" } }, users: [] },

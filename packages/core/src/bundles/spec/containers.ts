@@ -35,7 +35,8 @@ export const docker = record({
   daemon: optional(
     refine(dictionary(daemonKey, { read: toJson }, 200), (daemon, fault) => {
       if ("hosts" in daemon) fault(["hosts"], "is not supported: Docker's unit sets it, and dockerd refuses to get it twice");
-      return daemon;
+      // As everywhere in a spec, a key without a value is left out.
+      return Object.fromEntries(Object.entries(daemon).filter(([, value]) => value !== null));
     }),
     {},
   ),

@@ -1,5 +1,5 @@
 /** The driver `bundle` with the real launcher on a folder. depot.process.test.ts has it in a cluster. */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import type { TestBundle } from "../../../host/role-bundle/testing/test-bundle.ts";
@@ -7,6 +7,7 @@ import { idlePorts } from "../../../testing/test-agent.ts";
 import { emptyView } from "../../link/view.ts";
 import type { Call, DriverHost, OrderFor } from "../../maintenance/rollout/driver.ts";
 import { makeFakeRoot, signedBundle, testTrust } from "../testing/fake-root.ts";
+import { addRke2 } from "../testing/fake-services.ts";
 import { BundleDriver } from "./driver.ts";
 import { RoleHost } from "./role-host.ts";
 
@@ -35,14 +36,15 @@ async function hostWith(offered: TestBundle) {
   for (const sequence of [1, 2]) await disk.launch("install", bundleOf(sequence));
   mkdirSync(folder);
   const access = () => ({ key: "", ca: "", certificate: "", addresses: [] });
-  const launcher = new RoleHost({ node: "a", root, version: "0.6.0", program: ["aetherd"], access, clock, signal });
+  const fetchSecrets = (paths: readonly string[]) => Promise.resolve(paths.map(() => ({ value: btoa("a-token") })));
+  const launcher = new RoleHost({ node: "a", root, version: "0.6.0", program: ["aetherd"], access, clock, signal, fetchSecrets });
   launcher.open = () => Promise.resolve({ ...offered, fetched: { blobs: 0, bytes: 0 } });
   const driver = new BundleDriver({ root, folder } as DriverHost, launcher);
   const seen = async () => {
     const { running, confirmed } = await driver.observe();
     return `file ${disk.read("/etc/v")}, runs ${running.label}, confirmed ${confirmed.label}`;
   };
-  return { driver, seen, order: orderOf(offered) };
+  return { disk, driver, seen, order: orderOf(offered) };
 }
 
 it("goes back one version, however often the activation and the way back are repeated", async () => {
@@ -71,4 +73,18 @@ it("refuses an older bundle unless that is allowed, and any once the cluster has
   await expect(driver.check(order, call)).rejects.toThrow("is older than the installed");
   await expect(driver.check({ ...order, allowOlder: true }, call)).resolves.toMatchObject({ fetchBytes: 0 });
   await expect(driver.check({ ...order, allowOlder: true }, { ...call, view: () => emptyView })).rejects.toThrow("no signers");
+});
+
+it("checks a version that brings RKE2 with the cluster's inputs, and does not repair a lone server without its data", async () => {
+  const settings = { version: "v1.35.3+rke2r3", config: {} };
+  const third = signedBundle({ sequence: 3, components: [{ kind: "rke2", settings, files: { "release/bin/rke2": "program" } }] });
+  const { disk, driver, order } = await hostWith(third);
+  addRke2(disk, "a", new Map());
+  const things = { ...call.view!().things, "rke2-node/a": { cluster: "core", mode: "first-server", server: null } };
+  const asFirst = { ...call, view: () => ({ ...emptyView, things }) };
+  await driver.check(order, asFirst);
+  expect((await disk.launch("install", third, { inputs: { "rke2-mode": "first-server" } })).outcome).toBe("changed");
+  rmSync(join(disk.root, "var/lib/rancher"), { recursive: true });
+  for (const step of ["check", "activate"] as const)
+    await expect(driver[step](order, asFirst)).rejects.toThrow("would start an empty cluster");
 });
