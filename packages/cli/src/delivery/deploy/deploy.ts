@@ -106,7 +106,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
  * cluster only answers with its plan.
  */
 async function submit(
-  { name, tenant, services: parsed, jobs: parsedJobs = [] }: Blueprint,
+  { name, tenant, stage, services: parsed, jobs: parsedJobs = [] }: Blueprint,
   connection: Connection,
   call: Invocation,
   shell: Shell,
@@ -127,7 +127,7 @@ async function submit(
   await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
   const body = {
     tenant,
-    stage: call.text("stage"),
+    stage,
     services,
     ...(jobs.length > 0 && { jobs }),
     replace: call.switched("replace"),

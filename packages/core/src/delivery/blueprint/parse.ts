@@ -18,6 +18,7 @@ import { readDeployment, readList, readTable, type Table } from "./tables.ts";
 export interface Blueprint {
   readonly name: string;
   readonly tenant: string | undefined;
+  readonly stage?: string | undefined;
   readonly services: readonly ParsedService[];
   readonly jobs?: readonly ParsedJob[];
   readonly warnings: readonly string[];
@@ -32,12 +33,13 @@ export interface Choices {
 type Parsed = { readonly ok: Blueprint } | { readonly errors: readonly ConfigError[] };
 
 /** An error's `expected` is its remedy. */
-export function parseBlueprint(text: string, around: FileEnvironment, { stage, strategy }: Choices = {}): Parsed {
+export function parseBlueprint(text: string, around: FileEnvironment, { stage: chosen, strategy }: Choices = {}): Parsed {
   const parsed = parseTomlFile(text, remedies('name = "shop"'));
   if ("error" in parsed) return { errors: [parsed.error] };
   const { tree: written, positions } = parsed;
   // The original Aether's form, in which services are "slices", is translated first. Then the chosen stage is laid over the rest.
   const translated = translate(written);
+  const stage = chosen ?? (typeof written["stage"] === "string" ? written["stage"] : undefined);
   const staged = applyStage(translated.tree, stage);
   const reader = new WorkloadReader(around);
   const blueprint = readBlueprint(reader, staged.tree, around, strategy, translated.slices);
@@ -64,7 +66,8 @@ export function parseBlueprint(text: string, around: FileEnvironment, { stage, s
   const hasSlices = (translated.slices?.size ?? 0) > 0;
   const isUnrouted = hasSlices && blueprint.services.every(({ content }) => content.routes.length === 0);
   const unrouted = isUnrouted ? ['no slice has a route, so no entrance leads to any; add [[slices.routes]] with path = "/"'] : [];
-  if (faults.length === 0) return { ok: { ...blueprint, warnings: [...translated.warnings, ...unrouted] } };
+  if (faults.length === 0)
+    return { ok: { ...blueprint, ...(stage !== undefined && { stage }), warnings: [...translated.warnings, ...unrouted] } };
   const distinct = new Map(faults.map((fault) => [`${fault.path.join(".")} ${fault.message}`, fault]));
   return { errors: locateFaults([...distinct.values()], positions) };
 }

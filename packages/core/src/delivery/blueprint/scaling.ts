@@ -120,7 +120,10 @@ export function parseScaling(
   return { policy, model: { from: isFile ? "file" : "artifact", text: model } };
 }
 
-function buildPolicy(table: ScalingTable, { instances = 1, concurrency, hasRoutes }: Service): ScalingPolicy {
+export function buildPolicy(
+  table: ScalingTable,
+  { instances = 1, concurrency, hasRoutes }: Omit<Service, "path" | "minAvailable">,
+): ScalingPolicy {
   const { min_instances: min = Math.max(1, instances), stable_window: stableMs = policyDefaults.stableMs } = table;
   const defaultQueue = concurrency > 0 ? (7 * concurrency) / 10 : null;
   // Without routes no entrance counts requests, so only CPU is a target. An error rate of 1 turns that limit off.

@@ -38,6 +38,7 @@ export const applicationKeys = {
     "Shown with each release. Changing only this releases nothing.",
   ),
   tenant: key(is.name, '"shop"', "none", "Whose application it is."),
+  stage: key(is.name, '"production"', "none", "The stage that is deployed without `--stage`."),
 };
 
 export const serviceKeys = {
@@ -47,6 +48,7 @@ export const serviceKeys = {
     "the application's, if there is one service",
     "Unique in the cluster.",
   ),
+  version: key(applicationKeys.version, '"2.1.0"', "the application's", "For this service alone."),
   instances: key(
     is.whole(0, totalMax),
     "3",

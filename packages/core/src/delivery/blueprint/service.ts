@@ -100,7 +100,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
     requestsMs: deployment.drain_timeout ?? defaultDrain.requestsMs,
     connectionsMs: deployment.websocket_drain_timeout ?? defaultDrain.connectionsMs,
   };
-  const version = shared.version ?? source.slice(source.lastIndexOf("/") + 1).slice(0, 64);
+  const version = keys.version ?? shared.version ?? source.slice(source.lastIndexOf("/") + 1).slice(0, 64);
   return {
     name,
     settings: { instances, minAvailable, rollout, ...(scaling && { scaling: scaling.policy }) },

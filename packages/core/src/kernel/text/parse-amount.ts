@@ -38,3 +38,10 @@ export function unquoted(written: unknown): unknown {
   if (written === "true" || written === "false") return written === "true";
   return typeof written === "string" && /^-?\d{1,15}(?:\.\d{1,15})?$/.test(written) ? Number(written) : written;
 }
+
+/** The shortest text that {@link parseBytes} makes exactly this of. */
+export function exactSizeText(bytes: number): string {
+  const names = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = bytes === 0 ? 0 : names.findLastIndex((_, at) => bytes % 1_024 ** at === 0);
+  return `${bytes / 1_024 ** power}${names[power]}`;
+}

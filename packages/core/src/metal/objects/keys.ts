@@ -7,7 +7,7 @@ import { durationText } from "../../config/backup-settings.ts";
 import type { Fault } from "../../config/toml/file.ts";
 import { word, type KeyText, type Value as PlainValue } from "../../config/toml/keys.ts";
 import { between, listOf } from "../../kernel/fields.ts";
-import { parseBytes, sizeRemedy } from "../../kernel/text/parse-amount.ts";
+import { exactSizeText, parseBytes, sizeRemedy } from "../../kernel/text/parse-amount.ts";
 import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
 
 export type { Fault };
@@ -124,18 +124,13 @@ export const objectName = word(
   "a name of 1 to 63 letters, digits and inner . _ -",
 );
 
-const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-
 export const size = (leastMiB: number): Value<number> => ({
   schema: between(leastMiB * 2 ** 20, 2 ** 50),
   rule: `a size with its unit, at least ${leastMiB}MiB`,
   json: { type: "string" },
   read: (written) => (typeof written === "string" ? Math.round(parseBytes(written)) : null),
   remedy: sizeRemedy,
-  write: (bytes: number) => {
-    const power = units.findLastIndex((_, at) => bytes % 1_024 ** at === 0);
-    return `${bytes / 1_024 ** power}${units[power]}`;
-  },
+  write: exactSizeText,
 });
 
 export const duration = (minMs: number): Value<number> => ({

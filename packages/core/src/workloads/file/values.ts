@@ -5,7 +5,7 @@ import { GroupName } from "../../kernel/labels.ts";
 import { durationText } from "../../config/backup-settings.ts";
 import type { Value as PlainValue } from "../../config/toml/keys.ts";
 import { between, listOf, matching, text } from "../../kernel/fields.ts";
-import { parseBytes, parseCpuMillis, sizeNote, sizeRemedy } from "../../kernel/text/parse-amount.ts";
+import { exactSizeText, parseBytes, parseCpuMillis, sizeNote, sizeRemedy } from "../../kernel/text/parse-amount.ts";
 import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
 import { splitZone } from "../spec/cron.ts";
 import { Name, UnicastMac, User } from "../spec/spec.ts";
@@ -17,11 +17,13 @@ export interface Value<A> extends PlainValue<A> {
   readonly note?: (written: unknown) => string | undefined;
   /** It may refer to the instance, as by `${ports:…}`. */
   readonly refers?: true;
+  /** Turns the decoded value into the written one, where they differ. */
+  readonly write?: (decoded: never) => unknown;
 }
 
 export const value = <A>(schema: Schema.Codec<A, unknown>, rule: string): Value<A> => ({ schema, rule });
 
-/** A schema that converts in one direction only, because workload files are never written. */
+/** A schema that converts in one direction only. `write` is the way back. */
 const converted = <A, B>(from: Schema.Codec<A, unknown>, to: Schema.Codec<B>, convert: (written: A) => B) =>
   from.pipe(Schema.decodeTo(to, { decode: SchemaGetter.transform(convert), encode: SchemaGetter.forbidden(() => "read only") }));
 
@@ -42,24 +44,27 @@ export const path = value(
   "a path",
 );
 
-export const cores = value(
-  converted(Schema.Union([Schema.Number, Schema.String]), between(10, 10_000_000), (written) =>
+export const cores: Value<number> = {
+  schema: converted(Schema.Union([Schema.Number, Schema.String]), between(10, 10_000_000), (written) =>
     Math.round(parseCpuMillis(String(written))),
   ),
-  "a number from 0.01 to 10000",
-);
+  rule: "a number from 0.01 to 10000",
+  write: (millis: number) => millis / 1_000,
+};
 
 export const size = (leastMiB: number): Value<number> => ({
   schema: converted(Schema.String, between(leastMiB * 2 ** 20, 2 ** 50), (written) => Math.round(parseBytes(written))),
   rule: `a size with its unit${leastMiB === 0 ? "" : `, at least ${leastMiB}MiB`}`,
   remedy: sizeRemedy,
   note: sizeNote,
+  write: exactSizeText,
 });
 
 export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => ({
   schema: converted(Schema.String, between(minMs, maxMs), parseDurationMs),
   rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to ${durationText(maxMs)}`,
   remedy: durationRemedy,
+  write: (ms: number) => (ms === 0 ? "0s" : durationText(ms)),
 });
 
 /** Any short text is accepted here. The rules of the spec check that it is a schedule. */
@@ -73,10 +78,11 @@ export const schedule: Value<string> = {
 };
 
 /** File permissions. They must be a text: as numbers, 400 and 0o620 are equal, so what was meant could not be told. */
-export const mode = value(
-  converted(matching(/^0?[0-7]{3}$/, "octal"), Schema.Number, (written) => Number.parseInt(written, 8)),
-  "three octal digits in quotes",
-);
+export const mode: Value<number> = {
+  schema: converted(matching(/^0?[0-7]{3}$/, "octal"), Schema.Number, (written) => Number.parseInt(written, 8)),
+  rule: "three octal digits in quotes",
+  write: (bits: number) => bits.toString(8).padStart(3, "0"),
+};
 
 /** A MAC address with colons, with hyphens or without separators, as VMware, VirtualBox and Windows write it. */
 export const mac = value(

@@ -1,0 +1,141 @@
+/** From what an application runs back to its blueprint: the inverse of parse.ts. */
+import { withoutDefaults, withoutUndefined } from "../../config/toml/defaults.ts";
+import type { Table } from "../../config/toml/file.ts";
+import { writeKeys, writeWorkload, type WriteOptions } from "../../workloads/file/write.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import type { DeclaredJob } from "../release/job.ts";
+import { inPlaceReason, type DeclaredService } from "../release/release.ts";
+import { whole, type Rollout } from "../release/rollout.ts";
+import { defaultDrain, isHttp, type Route } from "../routing/spec.ts";
+import { buildPolicy, scalingKeys, type ScalingTable } from "./scaling.ts";
+import { applicationKeys, deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
+import { buildRollout } from "./strategies.ts";
+
+/** A blueprint with its artifacts and images pinned: what `DeployApplication` takes. */
+export interface DeclaredApplication {
+  readonly tenant?: string;
+  readonly stage?: string;
+  readonly services: readonly DeclaredService[];
+  readonly jobs?: readonly DeclaredJob[];
+}
+
+/** Without `name`. What a stage has overridden is written as the services' own. */
+export function writeBlueprint({ tenant, stage, services, jobs = [] }: DeclaredApplication, options: WriteOptions): Table {
+  const [first, ...others] = new Set(services.map(({ content }) => content.version));
+  const isShared = others.length === 0 && options.withDefaults !== true;
+  const workloadOf = (spec: WorkloadSpec): Table => {
+    const { tenant: _tenant, type: _type, ...keys } = writeWorkload(spec, options);
+    return keys;
+  };
+  return {
+    ...writeKeys({ version: (isShared && first) || undefined, tenant, stage }, applicationKeys),
+    services: services.map((service) => {
+      const { replicas: _replicas, ...workload } = workloadOf(service.content.spec);
+      const version = isShared && first !== "" ? undefined : service.content.version;
+      return { ...writeServiceKeys(service, version), ...workload, ...writeServiceTables(service, options) };
+    }),
+    ...(jobs.length > 0 && {
+      jobs: jobs.map(({ name, spec }) => withoutUndefined({ name, before: spec.before, ...workloadOf(spec) })),
+    }),
+    ...(stage !== undefined && options.withDefaults !== true && { stages: { [stage]: {} } }),
+  };
+}
+
+function writeServiceKeys({ name, settings, content }: DeclaredService, version: string | undefined): Table {
+  const hasSource = (content.spec.template.artifact ?? content.spec.template.image) !== undefined;
+  const keys = {
+    name,
+    // Without the key it would be the name of the artifact.
+    version: version === "" && !hasSource ? undefined : version,
+    instances: settings.instances,
+    min_available: settings.minAvailable ?? undefined,
+    in_place: (content.inPlace && inPlaceReason(content.spec) === undefined) || undefined,
+    concurrency: content.concurrency || undefined,
+  };
+  return writeKeys(keys, serviceKeys);
+}
+
+function writeServiceTables(service: DeclaredService, options: WriteOptions): Table {
+  const { routes, drain } = service.content;
+  const full = withoutUndefined(deploymentKeysOf(service.settings.rollout)) as DeploymentTable;
+  const isKept = (_key: string, parent: string): boolean => parent === "steps";
+  const { steps, ...rollout } =
+    options.withDefaults === true ? full : withoutDefaults(full, (table) => buildRollout(table), isKept);
+  const drains = {
+    drain_timeout: drain.requestsMs === defaultDrain.requestsMs ? undefined : drain.requestsMs,
+    websocket_drain_timeout: drain.connectionsMs === defaultDrain.connectionsMs ? undefined : drain.connectionsMs,
+  };
+  const deployment = {
+    ...writeKeys({ ...rollout, ...drains }, deploymentKeys),
+    ...(steps && { steps: steps.map((step) => writeKeys(step, stepKeys)) }),
+  };
+  const scaling = scalingKeysOf(service, options);
+  return {
+    ...(routes.length > 0 && { routes: routes.map((route) => writeKeys(routeKeysOf(route), routeKeys)) }),
+    ...(Object.keys(deployment).length > 0 && { deployment }),
+    ...(scaling && { scaling: writeKeys(scaling, scalingKeys) }),
+  };
+}
+
+function routeKeysOf(route: Route): object {
+  if (!isHttp(route)) return route;
+  const { host, path, tls, protocol } = route;
+  return {
+    host,
+    path,
+    ...(typeof tls === "object" ? { tls_secret: tls.secret } : { tls }),
+    redirect_https: route.redirectHttps,
+    redirect_host: route.redirectHost,
+    strip_prefix: route.stripPrefix,
+    protocol,
+  };
+}
+
+function deploymentKeysOf({ strategy, steps, matches, ...rollout }: Rollout): Table {
+  const [first, early] = [steps[0], steps.slice(0, -1)];
+  return {
+    strategy,
+    hold: rollout.holdMs,
+    gate: steps.at(-1)?.gate,
+    gate_timeout: rollout.gateMs ?? undefined,
+    ...(strategy === "rolling" && { batch: (first?.split ?? whole) / 100, observe: early[0]?.observeMs ?? undefined }),
+    ...(strategy === "ab" && { percent: (first?.split ?? 0) / 100 }),
+    ...Object.fromEntries(matches.map(({ by, name, value }) => [by, `${name}=${value}`])),
+    max_error_rate: rollout.maxErrorRate / whole,
+    max_latency: rollout.maxLatencyMs ?? undefined,
+    min_requests: rollout.minRequests,
+    evaluate_every: rollout.evaluateMs,
+    healthy_for: rollout.healthyMs,
+    healthy_within: rollout.startMs,
+    progress_deadline: rollout.deadlineMs,
+    ...(strategy === "canary" && {
+      steps: early.map(({ split, observeMs, gate }) => ({
+        percent: split / 100,
+        observe: observeMs ?? undefined,
+        gate: gate || undefined,
+      })),
+    }),
+  };
+}
+
+function scalingKeysOf({ settings, content }: DeclaredService, { nameOf, withDefaults }: WriteOptions): ScalingTable | undefined {
+  const { scaling: policy, instances } = settings;
+  if (policy === undefined) return undefined;
+  const full = withoutUndefined({
+    max_instances: policy.max,
+    min_instances: policy.min,
+    cpu: policy.cpu,
+    queue: policy.queue ?? undefined,
+    requests: policy.requests ?? undefined,
+    latency: policy.latencyMs ?? undefined,
+    error_rate: policy.errorRate,
+    stable_window: policy.stableMs,
+    panic_window: policy.panicMs,
+    cool_down: policy.coolDownMs,
+    forecast: policy.forecast,
+    model: policy.model === null ? undefined : nameOf(policy.model),
+  }) as ScalingTable;
+  const service = { instances, concurrency: content.concurrency, hasRoutes: content.routes.length > 0 };
+  const isKept = (key: string): boolean => key === "max_instances" || key === "model";
+  return withDefaults === true ? full : withoutDefaults(full, (table) => buildPolicy(table, service), isKept);
+}
