@@ -140,5 +140,6 @@ export const separate: Readonly<Record<string, string>> = {
   driver: "./raft-driver.ts",
   leases: "./leases.ts",
   microvm: "./microvm.ts",
+  plans: "./plans.ts",
   replication: "./replication.ts",
 };

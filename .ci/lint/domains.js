@@ -1,5 +1,16 @@
 /** The folders directly below each package's `src`, lowest first: docs/internals/layers.md. */
-const domains = ["identity", "workloads", "storage", "fencing", "metal", "maintenance", "bundles", "delivery", "monitoring"];
+const domains = [
+  "identity",
+  "workloads",
+  "storage",
+  "fencing",
+  "metal",
+  "maintenance",
+  "bundles",
+  "delivery",
+  "monitoring",
+  "sources",
+];
 
 export const domainOrder = {
   core: ["kernel", "config", "cluster", ...domains, "api"],

@@ -3,6 +3,7 @@ import type { CommandSpec, Domain, Group } from "./base/terminal/command.ts";
 import { file, tableAndJson } from "./base/terminal/flags.ts";
 import { addCommandAliases, addGroupAliases } from "./base/terminal/old-spellings.ts";
 import { bundles } from "./bundles/commands.ts";
+import { applyCommands } from "./cluster/apply/commands.ts";
 import { cluster } from "./cluster/commands.ts";
 import { delivery } from "./delivery/commands.ts";
 import { fencing } from "./fencing/commands.ts";
@@ -10,6 +11,7 @@ import { identity } from "./identity/commands.ts";
 import { maintenance } from "./maintenance/commands.ts";
 import { metal } from "./metal/commands.ts";
 import { monitoring } from "./monitoring/commands.ts";
+import { sources } from "./sources/commands.ts";
 import { storage } from "./storage/commands.ts";
 import { workloads } from "./workloads/commands.ts";
 
@@ -70,6 +72,8 @@ export const domains: readonly Domain[] = [
   bundles,
   delivery,
   monitoring,
+  // These also take the cluster's own file, so their code is in that domain.
+  { ...sources, commands: [...applyCommands, ...sources.commands] },
   program,
 ];
 

@@ -11,6 +11,7 @@ export const exitMeanings = [
   ["3", "not found"],
   ["4", "refused by the cluster, or not confirmed"],
   ["5", "timed out, no quorum, or no member answers"],
+  ["6", "`aether diff` has found differences"],
   ["130", "interrupted"],
 ] as const;
 export const variables = [

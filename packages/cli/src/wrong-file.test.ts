@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
@@ -63,30 +63,33 @@ describe("a file of the wrong kind", () => {
   });
 });
 
-describe("aether apply FILE…", () => {
+describe("files of all kinds, without a cluster", () => {
   const web = written("apply-web.toml", 'name = "web"\ncommand = "sleep 9"\n');
   const shop = written("apply-shop.toml", 'name = "shop"\n[[services]]\ncommand = "sleep 9"\n');
 
-  it.each(["table", "json"])("does for each file what its own command does, in their order, as %s", async (output) => {
-    const flags = `--dry-run --timeout 90s -o ${output}`;
-    const each = (await aether(`deploy ${shop} ${flags}`)) + (await aether(`run ${web} ${flags}`));
-    expect(each).toMatch(/shop[^]*web/);
-    expect(await aether(`apply ${shop} ${web} ${flags}`)).toBe(each);
+  it("are validated together, in any encoding and with any line ends", async () => {
+    const live = join(folder, "live");
+    mkdirSync(live);
+    writeFileSync(join(live, "a.toml"), Buffer.from("\uFEFF[tenants.shop]\r\n[pools.batch]\r\n", "utf16le"));
+    writeFileSync(join(live, "b.json"), '{ "alert_rules": { "cpu": { "enabled": false } } }');
+    writeFileSync(join(live, "dev.toml"), '[cluster]\nname = "dev"\n[cloud]\nprovider = "local"\n');
+    expect(await aether(`validate ${live} ${web} ${shop}`)).toBe("no faults in 5 files: 5 objects and the cluster's own file\n");
+    writeFileSync(join(live, "dev.toml"), '[cluster]\nname = "dev"\nsize = 2\n[cloud]\nprovider = "local"\n');
+    await expect(aether(`validate ${live}`)).rejects.toThrow("dev.toml:3");
+    expect(JSON.parse(await aether("validate --schema blueprint"))).toMatchObject({ title: "Aether blueprint" });
   });
 
-  it("finds a fault in the last file before it looks for a cluster", async () => {
+  it.each(["apply", "diff", "validate"])("have the faults of each told by `%s`", async (verb) => {
     const faulty = written("faulty.toml", 'name = "db"\ncommand = "ls"\nmemroy = "1GiB"\n');
-    await expect(aether(`apply ${web} ${faulty}`)).rejects.toThrow("memroy");
-  });
-
-  it("takes fleet files first, wherever they stand", async () => {
     const fleet = written("faulty-fleet.toml", "[classes.worker]\nprofiel = 1\n");
-    await expect(aether(`apply ${web} ${fleet}`)).rejects.toThrow("profiel");
+    await expect(aether(`${verb} ${web} ${faulty} ${fleet}`)).rejects.toThrow(
+      /fleet.toml:2:1: profiel[^]*faulty.toml:3:1: memroy/,
+    );
   });
 
-  it("refuses --prune beside a workload, and deploys nothing that merely lies in a folder", async () => {
-    await expect(aether(`apply ${web} --prune`)).rejects.toThrow("are for fleet files");
-    await expect(aether(`apply ${folder} --dry-run`)).rejects.toThrow("not a fleet file");
+  it("are pruned only for an owner, and never by an empty file", async () => {
+    await expect(aether(`apply ${web} --prune`)).rejects.toThrow("only what an owner has");
+    await expect(aether(`apply ${written("empty.toml", "")} --prune --owner ci`)).rejects.toThrow("the files are empty");
   });
 });
 

@@ -8,6 +8,8 @@ import { identityDomain } from "./identity/nouns.ts";
 import { maintenanceDomain } from "./maintenance/nouns.ts";
 import { metalDomain } from "./metal/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
+import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
+import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
 import { workloadsDomain } from "./workloads/nouns.ts";
 import { restorationNouns } from "./cluster/restoration/restoration.ts";
@@ -33,6 +35,7 @@ export const domains: readonly DomainWithKinds[] = [
   bundlesDomain,
   deliveryDomain,
   monitoringDomain,
+  sourcesDomain,
 ];
 
 export const secretGrants: readonly SecretGrant[] = domains.flatMap((domain) => domain.secretGrants ?? []);
@@ -42,14 +45,19 @@ export const operationCatalog: Catalog = {
   adapter: rebootAdapter,
 };
 
-// These nouns are made here, because each needs something of all domains: grants, kinds, conditions, backup codecs.
+// These nouns are made here, because each needs something of all domains: grants, kinds, conditions, commands, backup codecs.
 const listed = sortNouns([
   ...domains.flatMap((domain) => domain.nouns).map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
   secretNoun(secretGrants),
   ...operationNouns(operationCatalog),
 ]);
-const nouns = [...listed, alertRuleNoun(listed)];
 
-export const registry: Registry = makeRegistry(
-  [...nouns, ...restorationNouns(nouns.filter((noun) => noun.backup !== undefined))].map(withAdminGuard),
-);
+/** For plans of objects, which see to owners themselves: its commands have every other guard. */
+export const objectRegistry: Registry = makeRegistry([...listed, alertRuleNoun(listed)].map(withAdminGuard));
+
+const nouns = [...objectRegistry.nouns.map((noun) => withOwnerGuard(objectRegistry, noun)), ownershipNoun(objectRegistry)];
+
+export const registry: Registry = makeRegistry([
+  ...nouns,
+  ...restorationNouns(nouns.filter((noun) => noun.backup !== undefined)).map(withAdminGuard),
+]);

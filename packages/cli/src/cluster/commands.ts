@@ -2,7 +2,6 @@ import type { Domain } from "../base/terminal/command.ts";
 import { tokenCommands } from "./agent-token/commands.ts";
 import { agentHostCommands } from "./agent/host-commands.ts";
 import { agentCommands } from "./agent/commands.ts";
-import { applyCommand } from "./apply/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
 import { claimCommands } from "./claim/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
@@ -36,7 +35,6 @@ export const cluster: Domain = {
     ...clusterCommands,
     ...claimCommands,
     ...upgradeCommands,
-    applyCommand,
     ...signerCommands,
     ...nodeCommands,
     nodeBootstrapCommand,

@@ -398,6 +398,10 @@ export const clientRoutes = {
     set: "PUT /v1/alert-rules/{name}",
     remove: "DELETE /v1/alert-rules/{name}",
   },
+  owners: {
+    list: "GET /v1/owners",
+    remove: "DELETE /v1/owners/{kind}/{name}",
+  },
   rebalance: {
     plan: "GET /v1/rebalance",
   },
@@ -424,6 +428,14 @@ export const clientRoutes = {
   telemetry: {
     series: "GET /v1/nodes/{name}/series",
     samples: "STREAM /v1/peer/samples",
+  },
+  objects: {
+    list: "GET /v1/objects",
+    get: "GET /v1/objects/{kind}/{name}",
+  },
+  plans: {
+    make: "POST /v1/objects/plan",
+    apply: "PUT /v1/objects",
   },
   log: {
     history: "GET /v1/history/{noun}/{id...}",
@@ -512,12 +524,15 @@ export interface DeclaredGroups {
   vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;
   volumeMigrations: typeof import("../maintenance/volume-migration/routes.ts").volumeMigrationRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
+  owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;
   verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
   overview: typeof import("../monitoring/overview/routes.ts").overviewRoutes;
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
+  objects: typeof import("../sources/object/routes.ts").objectRoutes;
+  plans: typeof import("../sources/apply/routes.ts").applyRoutes;
   log: typeof import("../api/log-routes.ts").logRoutes;
   feeds: typeof import("../api/log-routes.ts").feedRoutes;
   member: typeof import("../api/member-routes.ts").memberRoutes;

@@ -2,7 +2,16 @@
 import { reasons, type Reason } from "@aether/core/internal/kernel/command";
 
 /** The exit codes are a promise to scripts. */
-export const exit = { done: 0, failed: 1, usage: 2, notFound: 3, rejected: 4, notReady: 5, interrupted: 130 } as const;
+export const exit = {
+  done: 0,
+  failed: 1,
+  usage: 2,
+  notFound: 3,
+  rejected: 4,
+  notReady: 5,
+  differs: 6,
+  interrupted: 130,
+} as const;
 export type ExitCode = (typeof exit)[keyof typeof exit];
 
 /** An expected failure: printed as `error: …` and `hint: …` on stderr, without a stack. */

@@ -1,31 +1,21 @@
-/** Four commands take files. One that is given another's kind of file names the right command, instead of listing every key as a fault. */
+/** A command that is given another's kind of file names the right command, instead of listing every key as a fault. */
 import { parseTomlText } from "@aether/core/internal/config/toml/text";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { kindsOfTree, type FileKind } from "@aether/core/internal/sources/file/file-kinds";
 import { usage } from "./failure.ts";
 import { printable } from "./printable.ts";
 
-/** `keys`: at the top of such a file, and of no other kind. */
-const kinds = {
-  blueprint: { keys: "services slices jobs deployment stages", command: (file: string) => `aether deploy ${file}` },
-  "workload file": { keys: "command artifact image kernel runtime", command: (file: string) => `aether run ${file}` },
-  "cluster file": {
-    keys: "cluster cloud",
-    command: (file: string) => `aether cluster bootstrap ${file}, or for a cluster that runs: aether cluster apply ${file}`,
-  },
-  "fleet file": {
-    keys: "networks disk_policies profiles classes pools rules nodes host_deployments service_policies",
-    command: (file: string) => `aether apply ${file}`,
-  },
+const commandFor: Readonly<Record<FileKind, (file: string) => string>> = {
+  blueprint: (file) => `aether deploy ${file}`,
+  "workload file": (file) => `aether run ${file}`,
+  "cluster file": (file) => `aether cluster bootstrap ${file}, or for a cluster that runs: aether cluster apply ${file}`,
+  "fleet file": (file) => `aether apply ${file}`,
 };
-
-export type FileKind = keyof typeof kinds;
 
 /** The kinds whose keys the text has; none when it is not TOML. */
 export function detectKinds(text: string): readonly FileKind[] {
   const parsed = parseTomlText(text);
-  if ("fault" in parsed) return [];
-  const all = Object.keys(kinds) as FileKind[];
-  return all.filter((kind) => kinds[kind].keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));
+  return "fault" in parsed ? [] : kindsOfTree(parsed.tree);
 }
 
 /** Earlier releases read a TOML file under any name. */
@@ -42,8 +32,6 @@ export function refuseOtherKind(path: string, text: string, wanted: FileKind): v
     );
   const [only, second] = detectKinds(text);
   if (only === undefined || second !== undefined || only === wanted) return;
-  // `aether apply` takes the cluster's own file too.
-  if (wanted === "fleet file" && only === "cluster file") return;
   const file = printable(/^[\w./~+:@%=-]+$/.test(path) ? path : quoted(path));
-  throw usage(`${path === "-" ? "standard input" : printable(path)} is a ${only}, not a ${wanted}`, kinds[only].command(file));
+  throw usage(`${path === "-" ? "standard input" : printable(path)} is a ${only}, not a ${wanted}`, commandFor[only](file));
 }

@@ -32,7 +32,6 @@ const commandRenames: readonly Rename[] = [
   ["routes list", "ingress route list"],
   ...below("entrance", "ingress", "list open close"),
   ...below("tls", "ingress tls", "list acme renew ca"),
-  ["export", "fleet export"],
   ...declared.flatMap((noun) => below(noun, `fleet ${noun}`, "list show")),
   ...below("enrollment", "fleet enrollment", "list explain"),
   ...below("settings", "setting", "list set remove"),

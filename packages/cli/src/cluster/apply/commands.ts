@@ -1,45 +1,87 @@
-import type { CommandSpec } from "../../base/terminal/command.ts";
-import { detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 
-export const applyCommand: CommandSpec = {
-  path: ["apply"],
-  summary: "Apply workload, blueprint, fleet and cluster files",
-  about:
-    "A file's keys tell its kind. Cluster and fleet files are applied first. Workload\n" +
-    "files and blueprints follow in their order, as by `aether run` and `aether deploy`,\n" +
-    "up to the first that fails; with -o json each prints its own result.\n" +
-    "Fleet files (docs/guides/metal/fleet-files.md) are planned together and applied all at once. It\n" +
-    "asks before it removes objects, displaces workloads, or records your consent to\n" +
-    "wipe disks. A folder, and - for standard input, hold only fleet and cluster files.",
-  examples: [
-    { line: "aether apply db.toml blueprint.toml", about: "a workload, then an application" },
-    { line: "aether apply fleet.toml --dry-run", about: "the changes and their revision" },
-    { line: "aether apply fleet.toml --revision 5f3a9c1e5f3a9c1e", about: "exactly those, or nothing" },
-    { line: "aether apply fleet/ --prune", about: "also removes what no file has" },
-  ],
-  args: [{ name: "file", flag: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" }],
-  flags: [
-    {
-      name: "file",
-      short: "f",
-      kind: "text",
-      placeholder: "FILE|DIR",
-      about: "a file, a folder of files, or - for standard input",
-      many: true,
-      completion: "file",
-    },
-    { name: "dry-run", kind: "switch", about: "print the plan; change nothing" },
-    {
-      name: "revision",
-      kind: "text",
-      placeholder: "REVISION",
-      about: "apply only the plan that a dry run printed; do not ask",
-    },
-    { name: "prune", kind: "switch", about: "remove the objects, pools too, that the files do not have" },
-    { name: "yes", short: "y", kind: "switch", about: "do not ask" },
-    { ...detach, about: "do not follow workloads and deployments" },
-    timeout("how long to follow a workload, a deployment or a member without progress"),
-  ],
-  outputs: tableAndJson,
-  load: () => import("./files.ts"),
-};
+const files = { name: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" } as const;
+const stage = text("stage", "NAME", "of the blueprints that have stages");
+
+const planFlags: readonly Flag[] = [
+  text("owner", "NAME", "it owns these objects from now on"),
+  { ...text("drift", "HOW", "refuse (default) or record others' changes"), completion: ["refuse", "record"] },
+  { name: "take-over", kind: "switch", about: "take objects from other owners" },
+  { name: "prune", kind: "switch", about: "remove what no file has any more" },
+  { name: "replace", kind: "switch", about: "roll back deployments under way that differ" },
+  stage,
+];
+
+export const applyCommands: readonly CommandSpec[] = [
+  {
+    path: ["apply"],
+    summary: "Apply files of every kind, all or nothing",
+    about:
+      "A file's keys tell its kind. It shows one plan, and whether new instances would\n" +
+      "find nodes, and commits all changes in one entry. Only a cluster's own file is\n" +
+      "applied apart, before the others. It asks before it removes objects, displaces\n" +
+      "workloads, or records your consent to wipe disks. --prune removes only what the\n" +
+      "--owner has; without one it is for files of nothing but pools and machines.\n" +
+      "See docs/guides/sources/apply.md.",
+    examples: [
+      { line: "aether apply db.toml blueprint.toml", about: "a workload and an application" },
+      { line: "aether apply live/ --dry-run", about: "the changes and their revision" },
+      { line: "aether apply live/ --revision 5f3a9c1e5f3a9c1e", about: "exactly those, or nothing" },
+      { line: "aether apply live/ --owner ci --prune", about: "also removes what no file has" },
+    ],
+    args: [{ ...files, flag: "file" }],
+    flags: [
+      {
+        name: "file",
+        short: "f",
+        kind: "text",
+        placeholder: "FILE|DIR",
+        about: "a file, a folder of files, or - for standard input",
+        many: true,
+        completion: "file",
+      },
+      { name: "dry-run", kind: "switch", about: "print the plan; change nothing" },
+      text("revision", "REVISION", "apply only the plan that a dry run printed; do not ask"),
+      ...planFlags,
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      { ...detach, about: "do not follow workloads and deployments" },
+      timeout("how long to follow a workload, a deployment or a member without progress"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./files.ts"),
+  },
+  {
+    path: ["diff"],
+    summary: "Show what applying files would change",
+    about:
+      "It changes and uploads nothing. The exit code is 0 without differences, and 6 with\nany. Every other code is an error.",
+    examples: [
+      { line: "aether diff live/", about: "" },
+      { line: "aether diff live/ --owner ci --prune -o json", about: "for a pull request" },
+    ],
+    args: [files],
+    flags: planFlags,
+    outputs: tableAndJson,
+    load: () => import("./diff.ts"),
+  },
+  {
+    path: ["validate"],
+    summary: "Check files of every kind without a cluster",
+    about: "What depends on a cluster, such as its nodes and artifacts, is checked by\n`aether diff`.",
+    examples: [
+      { line: "aether validate live/", about: "" },
+      { line: "aether validate --schema blueprint > blueprint.schema.json", about: "for editors" },
+    ],
+    args: [{ ...files, optional: true }],
+    flags: [
+      stage,
+      {
+        ...text("schema", "KIND", "print the JSON Schema of workload, blueprint, fleet or cluster"),
+        completion: ["workload", "blueprint", "fleet", "cluster"],
+      },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./validate.ts"),
+  },
+];

@@ -1,76 +1,69 @@
-/** `aether apply FILE…`: finds out what kind each file is, and hands it to the command of that kind. */
-import { stat } from "node:fs/promises";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
-import { deployCommands } from "../../delivery/deploy/commands.ts";
+/** `aether apply FILE…`. */
+import type { Document } from "@aether/core/internal/metal/fleet-file/read";
+import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { exit, usage } from "../../base/terminal/failure.ts";
-import { detectKinds } from "../../base/terminal/file-kind.ts";
-import { parseCommandLine } from "../../base/terminal/parse.ts";
-import { printable } from "../../base/terminal/printable.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readTextFile } from "../../base/terminal/text-file.ts";
-import { workloadCommands } from "../../workloads/workload/commands.ts";
-import { run as applyDeclarations } from "./fleet-files.ts";
+import { readAllFiles, type Files } from "../../sources/files.ts";
+import { commitPlan, followChanges, makePlan, parsePlanFlags, withPlans } from "../../sources/plan.ts";
+import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
+import { applyClusterFile, applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
+import { applyFleetFiles } from "./fleet-files.ts";
 
-type Verb = "run" | "deploy";
-
-/** Cluster and fleet files go first, since workloads may name their pools. The others follow in their order, up to the first failure. */
 export const run: Run = async (call, shell) => {
-  const declarations: string[] = [];
-  const releases: Invocation[] = [];
-  for (const file of new Set(call.texts("file"))) {
-    const verb = await chooseVerb(file);
-    if (verb === undefined) declarations.push(file);
-    else releases.push(delegate(verb, file, call));
+  if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
+    throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
+  const files = await readAllFiles(call, shell);
+  const cluster = findClusterFile(files.clusters);
+  if (cluster !== undefined && files.others.length === 0) {
+    if ((call.text("revision") ?? call.text("owner")) !== undefined || call.switched("prune"))
+      throw usage("--revision, --prune and --owner are not for a cluster's own file", "leave them out");
+    return await applyClusterFile(cluster, call, shell);
   }
-  if (releases.length === 0) return await applyDeclarations(call, shell);
-  // A revision vouches for a reviewed plan, which holds no workloads; and --prune would seem to remove those that are not named.
-  if (call.text("revision") !== undefined || call.switched("prune"))
-    throw usage(
-      `--revision and --prune are for fleet files, and ${printable(releases[0]?.arg("file") ?? "")} is none`,
-      "apply the fleet files in a command of their own",
-    );
-  // A mistake in the last file must not leave the first ones applied. Standard input is never among these: it can be read only once.
-  for (const release of releases) await validateFile(release, shell);
-  if (declarations.length > 0) {
-    const code = await applyDeclarations(
-      { ...call, texts: (name) => (name === "file" ? declarations : call.texts(name)) },
-      shell,
-    );
-    if (code !== exit.done) return code;
-  }
-  for (const release of releases) {
-    const code = await (await release.command.load()).run(release, shell);
-    if (code !== exit.done) return code;
-  }
-  return exit.done;
+  const { owner } = parsePlanFlags(call, files);
+  if (owner === undefined && files.hasOnlyMachineTables) return await applyFleetFiles(files.others, cluster, call, shell);
+  return await withPlans(call, shell, (connection) => applyAll(files, cluster, connection, call, shell));
 };
 
-/** Undefined for all that the reader of fleet files takes, or has the better words to refuse: folders, pipes, JSON, broken files. */
-async function chooseVerb(file: string): Promise<Verb | undefined> {
-  if (file === "-" || (await stat(file).catch(() => null))?.isFile() !== true) return undefined;
-  const text = await readTextFile(file, { what: "the file", hint: "", decode: decodeToml }).catch(() => "");
-  const kinds = detectKinds(text);
-  if (kinds.length === 0 || kinds.includes("fleet file") || kinds.includes("cluster file")) return undefined;
-  return kinds.includes("blueprint") ? "deploy" : "run";
-}
-
-/** The command line `aether VERB FILE`, with the flags of `call` that it has too. */
-function delegate(verb: Verb, file: string, call: Invocation): Invocation {
-  const timeoutMs = call.duration("timeout");
-  const flags = [
-    ...["dry-run", "detach"].filter((name) => call.switched(name)).map((name) => `--${name}`),
-    ...["output", "context", "endpoint"]
-      .filter((name) => call.text(name) !== undefined)
-      .map((name) => `--${name}=${call.text(name)}`),
-    ...(timeoutMs === undefined ? [] : [`--timeout=${timeoutMs}ms`]),
-  ];
-  const parsed = parseCommandLine([verb, ...flags, "--", file], [...workloadCommands, ...deployCommands], []);
-  if (parsed.kind !== "run") throw new Error(`${verb} was given --help`);
-  return parsed.call;
-}
-
-async function validateFile(release: Invocation, shell: Shell): Promise<void> {
-  if (release.command.path[0] === "deploy") await (await import("../../delivery/deploy/deploy.ts")).readBlueprint(release, shell);
-  else await (await import("../../workloads/workload/file.ts")).readWorkloadFile(release.arg("file"), undefined, shell.env);
+async function applyAll(files: Files, clusterFile: Document | undefined, connection: Connection, call: Invocation, shell: Shell) {
+  const session = { connection, call, shell };
+  if (clusterFile !== undefined) await (await import("../provision/cluster-plan.ts")).readClusterFile(clusterFile.file, shell);
+  const made = await makePlan(files, session);
+  const { plan } = made;
+  // `--revision` names the plan that a person has reviewed, and stands in for their confirmation.
+  const [dryRun, reviewed] = [call.switched("dry-run"), call.text("revision")];
+  // As with fleet files alone, a script that does not say --yes starts no rollout of hosts.
+  const rollOut = plan.rollouts !== undefined && (call.switched("yes") || shell.inIsTerminal);
+  const warnings = [...plan.warnings, ...(rollOut || dryRun ? (plan.rollouts ?? []) : [])];
+  showPlan(made, warnings, session);
+  if (plan.changes.length > 0 && (reviewed ?? plan.revision) !== plan.revision)
+    throw new Failure(
+      exit.rejected,
+      `the plan has revision ${plan.revision} now, not ${reviewed}: the cluster or the files have changed`,
+      "nothing was changed; review the plan again",
+      "stale",
+    );
+  if (!dryRun && warnings.length > 0)
+    await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
+  const isCommitted = !dryRun && plan.changes.length > 0;
+  if (isCommitted) await made.upload();
+  const cluster = await applyClusterFileBeside(clusterFile, connection, call, shell);
+  const written = isCommitted ? await commitPlan(made, rollOut, connection) : null;
+  if (written !== null && plan.rollouts !== undefined && !rollOut)
+    shell.err(
+      "note: without --yes or a terminal, host deployments are only stored; to roll one out: aether rollout start NAME\n",
+    );
+  const result = {
+    ...(call.output === "json" && planResult(made, warnings)),
+    dryRun,
+    changed: written?.changed ?? false,
+    index: written?.index ?? null,
+    ...cluster,
+  };
+  printResult(call, shell, result, summarisePlan(made, written));
+  if (written !== null && !call.switched("detach")) await followChanges(plan.changes, written, session);
+  return exit.done;
 }

@@ -1,22 +1,21 @@
-/** The part of `aether apply` that takes fleet files and the cluster's own file. */
-import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
+/** `aether apply` of nothing but the objects for machines, and the cluster's own file. It uses the routes of 0.5.0, so it needs only level 5. */
 import { allKinds, specsIn, type FleetSpec } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
 import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
-import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { warnOfImages } from "../../maintenance/rollout/image-fault.ts";
-import { faultsFailure, readDocuments } from "../../metal/fleet-file/files.ts";
+import { faultsFailure } from "../../metal/fleet-file/files.ts";
 import { lockFlakes } from "../../metal/fleet-file/lock-flakes.ts";
 import { planText, shownChange } from "../../metal/fleet-file/plan-text.ts";
+import { applyClusterFileBeside } from "./cluster-file.ts";
 
 interface Files {
   readonly documents: readonly Document[];
@@ -28,24 +27,14 @@ const timeoutMs = 30_000;
 /** The feature level that brought fleet files. */
 const fleetFilesLevel = 5;
 
-export const run: Run = async (call, shell) => {
-  if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
-    throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
-  const all = await readDocuments(call.texts("file"));
-  const { clusters = [], documents = [] } = Object.groupBy(all, ({ tree }) => ("cluster" in tree ? "clusters" : "documents"));
-  const [cluster, second] = clusters;
-  if (second !== undefined)
-    throw usage(printable(`${cluster?.file} and ${second.file} are both files of a cluster`), "name one of them");
-  if (cluster !== undefined) refuseUnfitClusterFile(cluster, documents.length === 0, call);
-  if (cluster !== undefined && documents.length === 0) return await applyClusterFile(cluster, call, shell);
+export async function applyFleetFiles(
+  documents: readonly Document[],
+  cluster: Document | undefined,
+  call: Invocation,
+  shell: Shell,
+): Promise<number> {
   const { fleet: objects, faults } = readFleet(documents);
   if (faults.length > 0) throw faultsFailure(faults);
-  // The piped output of a command that failed is an empty file too, and must not remove everything.
-  if (documents.every(({ tree }) => Object.keys(tree).length === 0) && call.switched("prune"))
-    throw usage(
-      "the files are empty, so --prune would remove every object",
-      "to do that, apply a file with an empty table: [classes]",
-    );
   return await withFeature(
     "fleet files",
     call,
@@ -53,7 +42,7 @@ export const run: Run = async (call, shell) => {
     (connection) => apply({ documents, objects, cluster }, connection, call, shell),
     fleetFilesLevel,
   );
-};
+}
 
 async function apply(files: Files, connection: Connection, call: Invocation, shell: Shell): Promise<number> {
   const body = { objects: await lockFlakes(files.objects, shell), prune: call.switched("prune") };
@@ -76,16 +65,7 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
     );
   if (!dryRun && warnings.length > 0)
     await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
-  // With -o json, the result of the cluster's file is caught here, and becomes a part of this command's one result.
-  const printed: string[] = [];
-  // The cluster's file goes to the cluster that was planned on, or is refused.
-  const onSameContext: Invocation = { ...call, text: (flag) => (flag === "context" ? connection.context.name : call.text(flag)) };
-  if (files.cluster !== undefined)
-    await applyClusterFile(
-      files.cluster,
-      onSameContext,
-      call.output === "json" ? { ...shell, out: (text) => void printed.push(text) } : shell,
-    );
+  const cluster = await applyClusterFileBeside(files.cluster, connection, call, shell);
   const options = once({ body: { ...body, revision, ...(rollOut && { rollOut }) }, timeoutMs });
   const written = dryRun || changes.length === 0 ? null : await clientOf(connection.api).declarations.apply(options);
   if (written !== null && plan.rollouts !== undefined)
@@ -102,7 +82,6 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
     changes: changes.map(shownChange),
     warnings,
   };
-  const cluster = printed.length === 0 ? {} : { cluster: JSON.parse(printed.join("")) as unknown };
   printResult(call, shell, { ...result, unlisted: plan.unlisted, ...cluster }, summary(files, plan, written, body.prune));
   return exit.done;
 }
@@ -136,28 +115,4 @@ function summary(
   const count = counted(changes.length, "change");
   if (written !== null) return `applied ${count} of revision ${revision} in entry ${written.index}${kept}`;
   return `${count}, none applied; to apply exactly these, run this again with --revision ${revision} in place of --dry-run${kept}`;
-}
-
-function refuseUnfitClusterFile({ file, tree }: Document, isAlone: boolean, call: Invocation): void {
-  if (file === "standard input" || /\.json$/i.test(file))
-    throw usage(printable(`${file} has [cluster], and a cluster's own file is TOML on a disk`), "name that file");
-  const mixed = allKinds.map(fileKeyOf).find((key) => key in tree);
-  if (mixed !== undefined)
-    throw usage(
-      printable(`${file} has both [cluster] and [${mixed}]`),
-      "put the fleet's objects into a file of their own, beside it",
-    );
-  if (isAlone && (call.text("revision") !== undefined || call.switched("prune")))
-    throw usage("--revision and --prune are for fleet files, and this is a cluster's own file", "leave them out");
-}
-
-/** Runs `aether cluster apply` on the file. `aether apply` declares neither --config nor --skip-route-check, so both are answered here. */
-async function applyClusterFile({ file }: Document, call: Invocation, shell: Shell): Promise<number> {
-  const { run: clusterApply } = await import("./apply.ts");
-  const asCluster: Invocation = {
-    ...call,
-    text: (flag) => (flag === "config" ? file : call.text(flag)),
-    switched: (flag) => flag !== "skip-route-check" && call.switched(flag),
-  };
-  return await clusterApply(asCluster, shell);
 }

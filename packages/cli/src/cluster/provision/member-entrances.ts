@@ -3,6 +3,7 @@ import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { clientOf } from "../../base/context/api.ts";
+import { Failure } from "../../base/terminal/failure.ts";
 import { localDefaults } from "../../delivery/ingress/entrance-settings.ts";
 import { ignoreOvertaken, submitCommand, type AgentWork } from "./agents.ts";
 
@@ -16,12 +17,20 @@ export async function openLocalEntrances(w: AgentWork, nodes: readonly string[])
   const all = new Map(open.map(({ node, settings }) => [node, settings]));
   for (const node of nodes.filter((name) => !all.has(name))) {
     const settings = await localDefaults([...all.values()]);
-    await submitCommand(w, OpenEntrance.of(node, { settings }));
+    await submitCommand(w, OpenEntrance.of(node, { settings })).catch(leaveToOwner(w));
     all.set(node, settings);
   }
 }
 
 export async function closeMemberEntrances(w: AgentWork): Promise<void> {
   for (const { node } of await listEntrances(w))
-    if (isMemberName(node)) await submitCommand(w, CloseEntrance.of(node, {})).catch(ignoreOvertaken);
+    if (isMemberName(node)) await submitCommand(w, CloseEntrance.of(node, {})).catch(leaveToOwner(w)).catch(ignoreOvertaken);
 }
+
+/** An entrance that has an owner follows that owner's files. The rest of the work must not stop half-way for it. */
+const leaveToOwner =
+  (w: AgentWork) =>
+  (error: unknown): void => {
+    if (!(error instanceof Failure) || !error.message.includes(" belongs to the owner ")) throw error;
+    w.say(`${error.message}, and is left as it is`);
+  };

@@ -1,5 +1,5 @@
 /** `aether fleet export`, and the lists of what fleet files declare, as data. */
-import type { CommandSpec, Group } from "../../base/terminal/command.ts";
+import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
 import { allOutputs, tableAndJson } from "../../base/terminal/flags.ts";
 
 const listed = [
@@ -29,10 +29,22 @@ export const fleetFileGroups: readonly Group[] = [
   ...listed.map(({ noun, summary }) => ({ path: ["fleet", noun], summary })),
 ];
 
+export const fleetExportFlags: readonly Flag[] = [
+  {
+    name: "format",
+    kind: "text",
+    placeholder: "FORMAT",
+    about: "toml (default), json or nix",
+    completion: ["toml", "json", "nix"],
+  },
+  { name: "cluster", kind: "switch", about: "print the cluster's own file instead, as its log has it" },
+  { name: "schema", kind: "switch", about: "print the JSON Schema of fleet files; needs no cluster" },
+];
+
 export const fleetFileCommands: readonly CommandSpec[] = [
   {
     path: ["fleet", "export"],
-    summary: "Print all declared objects as a fleet file",
+    summary: "Print pools and the objects for machines as a fleet file",
     examples: [
       { line: "aether fleet export > fleet.toml", about: "applying it changes nothing" },
       { line: "aether fleet export --cluster > cluster.toml", about: "without its secrets" },
@@ -40,17 +52,7 @@ export const fleetFileCommands: readonly CommandSpec[] = [
       { line: "aether fleet export --schema", about: "JSON Schema, for editors" },
     ],
     args: [],
-    flags: [
-      {
-        name: "format",
-        kind: "text",
-        placeholder: "FORMAT",
-        about: "toml (default), json or nix",
-        completion: ["toml", "json", "nix"],
-      },
-      { name: "cluster", kind: "switch", about: "print the cluster's own file instead, as its log has it" },
-      { name: "schema", kind: "switch", about: "print the JSON Schema of fleet files; needs no cluster" },
-    ],
+    flags: fleetExportFlags,
     outputs: tableAndJson,
     load: () => import("./export.ts"),
   },

@@ -3,7 +3,7 @@ import { stringify } from "smol-toml";
 import { configurationInForce } from "@aether/core/internal/cluster/cluster/configure";
 import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
 import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
-import { clientOf } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -17,14 +17,19 @@ const exportCluster: Run = async (call, shell) => {
     throw usage("--cluster prints TOML", "leave --format and --schema out");
   const connection = await connect(call, shell);
   try {
-    const configuration = configurationInForce(await clientOf(connection.api).cluster.get());
-    const head = "# Comments, and secrets that stood in the file itself, are not in the log.\n";
-    printResult(call, shell, { configuration }, head + stringify(configuration).trimEnd());
+    const { configuration, text } = await readClusterFileText(connection.api);
+    printResult(call, shell, { configuration }, text.trimEnd());
     return exit.done;
   } finally {
     connection.close();
   }
 };
+
+export async function readClusterFileText(api: Api) {
+  const configuration = configurationInForce(await clientOf(api).cluster.get());
+  const head = "# Comments, and secrets that stood in the file itself, are not in the log.\n";
+  return { configuration, text: `${head}${stringify(configuration).trimEnd()}\n` };
+}
 
 const exportObjects: Run = async (call, shell) => {
   const asked = call.text("format")?.toLowerCase() ?? (call.output === "json" || call.switched("schema") ? "json" : "toml");

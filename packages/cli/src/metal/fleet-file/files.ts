@@ -5,30 +5,28 @@ import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";
-import { refuseOtherKind } from "../../base/terminal/file-kind.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath, readTextFile, unreadable } from "../../base/terminal/text-file.ts";
 
 const [filesMax, bytesMax, faultsShown] = [2_500, 2 * 2 ** 20, 20];
 
-export async function readDocuments(paths: readonly string[]): Promise<readonly Document[]> {
+export async function readDocuments(paths: readonly string[]): Promise<readonly (Document & { readonly text: string })[]> {
   // By its real path, so that a file that is named twice is read once.
   const files = new Map<string, string>();
   for (const path of paths)
     for (const file of await filesAt(homePath(path))) files.set(await realpath(file).catch(() => file), file);
   if (files.size > filesMax) throw usage(`these are ${files.size} files`, `name at most ${filesMax}`);
-  const parsed: (Document | PlacedFault)[] = [];
+  const parsed: ((Document | PlacedFault) & { readonly text: string })[] = [];
   let characters = 0;
   for (const file of files.values()) {
     const text = await readTextFile(file, {
-      what: "the fleet file",
-      hint: "see docs/guides/metal/fleet-files.md",
+      what: "the file",
+      hint: "see docs/concepts/files.md",
       bytesMax,
       decode: decodeToml,
     });
     if ((characters += text.length) > bytesMax) throw usage(`the files are longer than ${bytesMax} bytes together`, "name fewer");
-    refuseOtherKind(file, text, "fleet file");
-    parsed.push(parseDocument(file === "-" ? "standard input" : file, text));
+    parsed.push({ ...parseDocument(file === "-" ? "standard input" : file, text), text });
   }
   const faults = parsed.filter((each) => "message" in each);
   if (faults.length > 0) throw faultsFailure(faults);
@@ -43,7 +41,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
       "nix-instantiate --eval --strict --json FILE | aether apply -",
     );
   if (/\.ya?ml$/i.test(path))
-    throw usage(`${printable(path)} is YAML`, "fleet files are TOML or JSON; see docs/guides/metal/fleet-files.md");
+    throw usage(`${printable(path)} is YAML`, "this command takes TOML and JSON; for a Compose file: aether import compose FILE");
   if (path === "-" || (await stat(path).catch(() => null))?.isDirectory() !== true) return [path];
   const names = await readdir(path).catch((error: unknown) => {
     throw unreadable(`the folder ${path}`, error);
@@ -57,6 +55,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
 export function faultsFailure(
   faults: readonly (PlacedFault | Pick<PlacedFault, "message" | "hint">)[],
   code: ExitCode = exit.usage,
+  page = "docs/reference/fleet-toml.md",
 ): Failure {
   const lines = faults
     .slice(0, faultsShown)
@@ -66,5 +65,5 @@ export function faultsFailure(
     ]);
   const more = faults.length > faultsShown ? [`  and ${faults.length - faultsShown} more`] : [];
   const all = [`${counted(faults.length, "fault")}:`, ...lines, ...more].map(printable).join("\n");
-  return new Failure(code, all, "docs/reference/fleet-toml.md has every key; nothing was changed");
+  return new Failure(code, all, `${page} has every key; nothing was changed`);
 }

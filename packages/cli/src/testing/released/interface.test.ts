@@ -26,8 +26,7 @@ it("every released command is run by the function that ran it then", async () =>
   for (const [path, module, name] of handlers) {
     const command = findSpelled(path.split(" "), commands);
     expect(command, path).toBeDefined();
-    // `apply` first sorts out the files that it refused then.
-    if (module === "-" || path === "apply") continue;
+    if (module === "-") continue;
     expect((await command!.load()).run, path).toBe(((await import(module)) as Record<string, unknown>)[name]);
   }
 }, 120_000);

@@ -14,12 +14,21 @@ import { ownTenant } from "../../base/pki/person.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
+/** What has been asked or hashed for earlier workloads of the same command. So a name stands for one version in all of them. */
+export type Pins = Map<string, Promise<unknown>>;
+
 export async function pinnedSpec(
   { file, sources }: ParsedWorkload,
   connection: Connection,
   shell: Shell,
   uploads: boolean,
+  known: Pins = new Map(),
 ): Promise<WorkloadSpec> {
+  const remembered = <A>(what: unknown, find: () => Promise<A>): Promise<A> => {
+    const key = JSON.stringify(what);
+    if (!known.has(key)) known.set(key, find());
+    return known.get(key) as Promise<A>;
+  };
   const pinFile = async (path: string) =>
     uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
   const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
@@ -41,13 +50,15 @@ export async function pinnedSpec(
   const pinned: Pinned = {};
   // Builds and uploads take longest, so a wrong name is found before them.
   const isSlow = ({ from }: Source): number => Number(from === "file" || from === "build");
-  for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b)))
-    Object.assign(pinned, { [source.key]: await pin(source) });
-  const tenant = await ownTenant(connection.context);
+  for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b))) {
+    const use = isSlow(source) ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool] : [];
+    Object.assign(pinned, { [source.key]: await remembered([source.from, source.text, use], () => pin(source)) });
+  }
+  const tenant = await remembered("tenant", () => ownTenant(connection.context));
   const { limitsRollouts, ...plain } = toSpec(file, pinned);
   const spec = limitsRollouts === true && (await readFeatureLevel(connection.api)) >= 6 ? { ...plain, limitsRollouts } : plain;
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
-  await requireFeatureLevel(connection.api, 6, ...level6Keys(spec));
+  await remembered(level6Keys(spec), () => requireFeatureLevel(connection.api, 6, ...level6Keys(spec)));
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
 

@@ -28,6 +28,10 @@ export function checkKeyLevels(world: World, objects: FleetSpec): Rejection | nu
   const newKeys = [
     ...specsIn(objects, "hostDeployments").map(([name, spec]) => [`host-deployment ${name}`, findLevel6Key(spec)]),
     ...specsIn(objects, "classes").map(([name, spec]) => [`class ${name}`, spec.roleBundle && "roleBundle"]),
+    ...specsIn(objects, "pools").map(([name, spec]) => [
+      `pool ${name}`,
+      Object.keys(spec).find((key) => key.startsWith("rebalance")),
+    ]),
   ];
   for (const [object, key] of newKeys) {
     const message = `this ${fileKeyOf(key ?? "")} of ${object} needs feature level 6, and the cluster is below it`;

@@ -10,6 +10,15 @@ import { nodeName } from "../../kernel/grammar.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { pools } from "../../workloads/pool/state.ts";
 
+/** A table of a fleet file, whose keys are the names of objects. */
+export interface TableKind {
+  readonly noun: string;
+  readonly value: Value;
+  readonly max: number;
+  readonly doc: string;
+  readonly name: Value<string>;
+}
+
 const defineKind = <A>(table: Table<never>, value: Value<A>, max: number, doc: string, name = objectName) => ({
   table: table as Table<object>,
   noun: table.name,

@@ -208,7 +208,7 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
 }
 
 /** One warning that names the first five, or none if there are no names. */
-const listWarning = (names: readonly string[], lead: string): readonly string[] =>
+export const listWarning = (names: readonly string[], lead: string): readonly string[] =>
   names.length === 0 ? [] : [`${lead} ${names.slice(0, 5).join(", ")}${names.length > 5 ? ` and ${names.length - 5} more` : ""}`];
 
 function limitFaults(after: FleetSpec): readonly Fault[] {

@@ -7,7 +7,7 @@ import { fileKeyOf, type Fault, type Key, type Value } from "../objects/keys.ts"
 import { nearest } from "../../kernel/nearest.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
 import { parseJsonText } from "./json-text.ts";
-import { allKinds, buildFleetSpec, kinds, objectText, type FleetSpec, type Kind } from "./kinds.ts";
+import { buildFleetSpec, kinds, type FleetSpec, type TableKind } from "./kinds.ts";
 
 export interface PlacedFault extends Position, Omit<Fault, "path"> {
   readonly file: string;
@@ -39,28 +39,36 @@ export function readFleet(documents: readonly Document[]): {
   readonly fleet: FleetSpec;
   readonly faults: readonly PlacedFault[];
 } {
-  const found = new Map(allKinds.map((kind) => [kind, new Map<string, { readonly spec: object; readonly file: string }>()]));
-  const faults = documents.flatMap(({ file, tree, positions }) => {
-    const reader = new FleetReader();
-    for (const [kind, name, written] of reader.objects(tree)) {
+  const { found, faults } = readTables(documents, kinds);
+  return {
+    fleet: buildFleetSpec((kind) => Array.from(found.get(kind) ?? [], ([name, { spec }]) => [name, spec] as const)),
+    faults,
+  };
+}
+
+type Tables = Readonly<Record<string, TableKind>>;
+type Found = Map<string, { readonly spec: object; readonly document: Document }>;
+
+/** The objects by their key in `tables`, and by name. */
+export function readTables(documents: readonly Document[], tables: Tables) {
+  const found = new Map(Object.keys(tables).map((kind): [string, Found] => [kind, new Map()]));
+  const faults: readonly PlacedFault[] = documents.flatMap((document) => {
+    const [{ file, tree, positions }, reader] = [document, new FleetReader()];
+    for (const [kind, { max, noun, value }, name, written] of reader.objects(tree, tables)) {
       const [path, objects] = [[fileKeyOf(kind), name], found.get(kind) ?? new Map<string, never>()];
       const earlier = objects.get(name);
-      if (objects.size === kinds[kind].max && earlier === undefined) {
-        reader.fault(path, `there are more than ${kinds[kind].max} ${path[0]}`, "declare fewer");
+      if (objects.size === max && earlier === undefined) {
+        reader.fault(path, `there are more than ${max} ${path[0]}`, "declare fewer");
         break;
       }
-      if (earlier !== undefined)
-        reader.fault(path, `${objectText(kind, name)} is also in ${earlier.file}`, "keep one of the two");
-      else objects.set(name, { spec: reader.value(kinds[kind].value, written, path) ?? {}, file });
+      if (earlier !== undefined) reader.fault(path, `${noun} ${name} is also in ${earlier.document.file}`, "keep one of the two");
+      else objects.set(name, { spec: reader.value(value, written, path) ?? {}, document });
     }
     return reader.faults
       .map(({ path, ...fault }) => ({ file, ...positions.of(path), ...fault }))
       .toSorted((a, b) => a.line - b.line);
   });
-  return {
-    fleet: buildFleetSpec((kind) => Array.from(found.get(kind) ?? [], ([name, { spec }]) => [name, spec] as const)),
-    faults,
-  };
+  return { found, faults };
 }
 
 /** Finds the file and line of a fault that the cluster has found. Null when no file has the object. */
@@ -77,6 +85,7 @@ const synonyms = new Map([
   ["disk_policy", "disk_policies"],
   ["enrollment_rules", "rules"],
   ["fixed_nodes", "nodes"],
+  ["levels", "fencing"],
   ["root_device", "root"],
   ["serial_number", "serial"],
   ["min_size_gigabytes", "size"],
@@ -87,19 +96,19 @@ const synonyms = new Map([
 type WrittenKey = Key & { readonly writtenAs?: string };
 
 class FleetReader extends TableReader<WrittenKey> {
-  *objects(tree: Document["tree"]): Iterable<readonly [Kind, string, unknown]> {
+  *objects(tree: Document["tree"], tables: Tables): Iterable<readonly [string, TableKind, string, unknown]> {
     for (const [key, objects] of Object.entries(tree)) {
-      const kind = allKinds.find((each) => fileKeyOf(each) === key);
+      const [kind = "", table] = Object.entries(tables).find(([each]) => fileKeyOf(each) === key) ?? [];
       if (key === "$schema" || objects === null) continue;
-      if (kind === undefined) this.refuseUnknown([key], allKinds.map(fileKeyOf));
+      if (table === undefined) this.refuseUnknown([key], Object.keys(tables).map(fileKeyOf));
       else if (!isTable(objects))
         this.fault([key], `${key} must be a table of objects by name`, `write [${key}.NAME], and its keys below`);
       else
         for (const [name, written] of Object.entries(objects)) {
           if (!isTable(written))
             this.fault([key, name], `${shown(name)} is no object`, `write [${key}.NAME], and its keys below`);
-          else if (Schema.is(kinds[kind].name.schema)(name)) yield [kind, name, written];
-          else this.fault([key, name], `${JSON.stringify(shown(name))} is not ${kinds[kind].name.rule}`, "rename it");
+          else if (Schema.is(table.name.schema)(name)) yield [kind, table, name, written];
+          else this.fault([key, name], `${JSON.stringify(shown(name))} is not ${table.name.rule}`, "rename it");
         }
     }
   }

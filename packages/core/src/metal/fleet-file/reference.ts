@@ -4,13 +4,12 @@ import { fileKeyOf, type Key, type Keys, type Value } from "../objects/keys.ts";
 import { deploymentForms } from "../objects/host-deployment.ts";
 import { systemKey } from "../objects/objects.ts";
 import { diskTraits, machineTraits, nicTraits } from "../objects/traits.ts";
-import { allKinds, kinds } from "./kinds.ts";
+import { allKinds, kinds, type TableKind } from "./kinds.ts";
 import { inlineToml } from "./write.ts";
 
 /** For editors: it knows keys, types and ranges. Conditions, addresses and references are checked by `aether apply`. */
-export function fleetJsonSchema(): object {
-  const objects = allKinds.map((kind) => {
-    const { doc, name, max, value } = kinds[kind];
+export function fleetJsonSchema(tables: Readonly<Record<string, TableKind>> = kinds): object {
+  const objects = Object.entries(tables).map(([kind, { doc, name, max, value }]) => {
     return [
       fileKeyOf(kind),
       {
@@ -89,7 +88,7 @@ export const renderReference = (): string =>
   ].join("\n");
 
 /** The keys of inner tables follow their table's, under dotted names. */
-function flattenKeys(keys: Keys, prefix: string, isListed: (key: Key) => boolean): ReferenceKeys {
+export function flattenKeys(keys: Keys, prefix: string, isListed: (key: Key) => boolean): ReferenceKeys {
   const rows = Object.entries(keys)
     .filter(([, key]) => isListed(key))
     .flatMap(([name, key]) => {

@@ -1,16 +1,19 @@
 /** Planning, applying and reading what fleet files declare. */
 import * as Schema from "effect/Schema";
+import { fileKeyOf } from "../objects/keys.ts";
 import { isPaused } from "../objects/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
+import { ownedRefusal, ownerships } from "../../sources/ownership/state.ts";
 import { machines as machineTable } from "../machine/state.ts";
 import { ApplyFleet, applyFields, planFields } from "./commands.ts";
 import { checkFeatureLevel, checkKeyLevels } from "./decide.ts";
 import { allKinds, FleetSpec, readFleetSpec, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
-import { planFleet } from "./plan.ts";
+import { planFleet, type FleetPlan } from "./plan.ts";
 import { machinesUsing, referencesIn } from "./references.ts";
 
 const Text = Schema.String;
@@ -71,7 +74,9 @@ export const declarationRoutes = routeGroup(
       payload: Schema.Struct({ ...planFields, objects }),
       success: Plan,
       read: (world, { payload }) =>
-        checkFeatureLevel(world) ?? checkKeyLevels(world, payload.objects) ?? planFleet(world, payload.objects, payload.prune),
+        checkFeatureLevel(world) ??
+        checkKeyLevels(world, payload.objects) ??
+        withOwnerFaults(world, planFleet(world, payload.objects, payload.prune)),
     }),
     apply: route({
       method: "PUT",
@@ -119,6 +124,17 @@ export const declarationRoutes = routeGroup(
     }),
   },
 );
+
+/** Adds what the owners' guard will refuse of `ApplyFleet`. */
+function withOwnerFaults(world: World, plan: FleetPlan): FleetPlan {
+  const owned = plan.changes.flatMap(({ kind, name, before, after }) => {
+    const stored = world.get(ownerships, `${kinds[kind].noun}/${name}`);
+    if (stored?.row.onDrift !== "refuse" || isSameJson(before, after)) return [];
+    const { message, hint } = ownedRefusal(stored.id, stored.row);
+    return { path: [fileKeyOf(kind), name], message, hint };
+  });
+  return { ...plan, faults: [...plan.faults, ...owned] };
+}
 
 function listDeclared(world: World, kind: Kind): readonly Declared[] {
   const fleet = readFleetSpec(world);

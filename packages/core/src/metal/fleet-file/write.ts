@@ -12,22 +12,25 @@ export type ExportFormat = (typeof exportFormats)[number];
 export function exportFleet(fleet: FleetSpec, format: ExportFormat): string {
   const filled = allKinds.filter((kind) => specsIn(fleet, kind).length > 0);
   const objects = (kind: Kind) =>
-    Object.fromEntries(specsIn(fleet, kind).map(([name, spec]) => [name, written(kinds[kind].value, spec, false)]));
+    Object.fromEntries(specsIn(fleet, kind).map(([name, spec]) => [name, writeTable(kinds[kind].value, spec, false)]));
   const tree = Object.fromEntries(filled.map((kind) => [fileKeyOf(kind), objects(kind)]));
   return `${format === "toml" ? stringify(tree).trimEnd() : format === "json" ? JSON.stringify(tree, null, 2) : nix(tree, "")}\n`;
 }
 
 /** The object as dotted keys, each with its value in TOML. */
 export const flattenSpec = (kind: Kind, spec: object, withDefaults: boolean): ReadonlyMap<string, string> =>
-  new Map(flattened(written(kinds[kind].value, spec, withDefaults), []));
+  flattenTable(writeTable(kinds[kind].value, spec, withDefaults));
 
-function written({ forms, item, keys, write }: Value, stored: unknown, withDefaults: boolean): unknown {
-  if (Array.isArray(stored)) return item === undefined ? stored : stored.map((entry) => written(item, entry, withDefaults));
+export const flattenTable = (table: unknown): ReadonlyMap<string, string> => new Map(flattened(table, []));
+
+/** A stored value as a file has it. */
+export function writeTable({ forms, item, keys, write }: Value, stored: unknown, withDefaults: boolean): unknown {
+  if (Array.isArray(stored)) return item === undefined ? stored : stored.map((entry) => writeTable(item, entry, withDefaults));
   if (!isTable(stored)) return write === undefined ? stored : write(stored as never);
   const known = keys ?? forms?.tables[String(stored[forms.by])]?.keys;
   if (known === undefined) return Object.fromEntries(Object.entries(stored).toSorted(([a], [b]) => (a < b ? -1 : 1)));
   const entries = Object.entries(known).flatMap(([name, key]) => {
-    const value = stored[name] === undefined ? undefined : written(key, stored[name], withDefaults);
+    const value = stored[name] === undefined ? undefined : writeTable(key, stored[name], withDefaults);
     return value === undefined || (!withDefaults && isSameJson(value, key.default)) ? [] : [[fileKeyOf(name), value] as const];
   });
   return Object.fromEntries(entries);

@@ -65,6 +65,13 @@ export const pool: Value<Pool> = table({
     '"run"',
     "What singletons do [without members](../guides/fencing/fencing.md#stop-or-run-on).",
   ),
+  rebalanceEveryMs: optional(
+    { ...duration(0), schema: Pool.fields.rebalanceEveryMs.schema, rule: "a time from 1m to 7d" },
+    '"15m"',
+    "The leader [rebalances](../guides/workloads/migration.md) its machines so often.",
+  ),
+  rebalanceGainMin: optional(whole(1, 1_000), "100", "The least that such a move must gain in its bid."),
+  rebalanceMovesMax: optional(whole(1, 5), "2", "The most moves each time."),
 });
 
 const labelKey: Value<string> = { schema: LabelKey, rule: "node, or the key of a node label", json: { type: "string" } };

@@ -54,7 +54,8 @@ describe("role × route", () => {
         "tenants: list get; workloads: list usage get volumes volume; " +
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
-        "applications: list get; scaling: get model; deployments: list get traffic; vmSnapshots: list; log: history auction",
+        "applications: list get; scaling: get model; deployments: list get traffic; vmSnapshots: list; " +
+        "owners: list; objects: list get; log: history auction",
     );
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
@@ -64,7 +65,7 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
         "deployments: list get traffic promote pause resume rollback complete; " +
-        "vmSnapshots: list take remove revert clone; log: history auction",
+        "vmSnapshots: list take remove revert clone; owners: list remove; objects: list get; plans: make apply; log: history auction",
     );
   });
 

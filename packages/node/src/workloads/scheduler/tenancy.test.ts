@@ -6,6 +6,7 @@ import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { registry } from "@aether/core/internal/registry";
 import { releaseOf, rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
+import { OwnerSet } from "@aether/core/internal/sources/ownership/events";
 import { VolumeCreated } from "@aether/core/internal/storage/volume/events";
 import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
 import { defaultPolicy, execRefusal } from "@aether/core/internal/workloads/tenant/policy";
@@ -85,7 +86,11 @@ describe("a tenant's people", () => {
     m.must("RequestVolumeJob", "web.0.data", { task: { kind: "snapshot" } });
     const disk = { driver: "folder", sizeBytes: GiB, requestedNode: null } as const;
     m.apply([VolumeCreated.of("disk", { ...disk, tenant: ("tenant" in owner ? owner.tenant : null) ?? null })]);
+    m.apply([
+      OwnerSet.of("workload/web", { owner: "ci", tenant: ("tenant" in owner ? owner.tenant : null) ?? null, onDrift: "record" }),
+    ]);
     const ids: Record<string, string> = {
+      ownership: "workload/web",
       workload: "web",
       volume: "web.0.data",
       "volume-job": "web.0.data",
@@ -106,7 +111,7 @@ describe("a tenant's people", () => {
       RemoveSecret: { force: true },
       ScaleService: { total: 2, cause: "a test" },
     };
-    const creating = ["DeclareWorkload", "DeployApplication", "CreateVolume"];
+    const creating = ["DeclareWorkload", "DeployApplication", "CreateVolume", "ApplyObjects"];
     const open = registry.nouns.flatMap(({ name, commands }) =>
       commands.flatMap((rule) => (rule.tenants === undefined || creating.includes(rule.type) ? [] : { rule, thing: ids[name]! })),
     );

@@ -1,0 +1,34 @@
+/** `aether validate FILE…`. */
+import { jsonSchemas } from "@aether/core/internal/sources/file/json-schema";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { inFile, readAllFiles } from "../../sources/files.ts";
+import { withAbsolutePaths } from "../../workloads/workload/file.ts";
+import { checkLocalArtifact } from "../../workloads/workload/pin.ts";
+import { readClusterFile } from "../provision/cluster-plan.ts";
+import { findClusterFile } from "./cluster-file.ts";
+
+export const run: Run = async (call, shell) => {
+  const kind = call.text("schema");
+  if ((kind === undefined) === (call.texts("file").length === 0))
+    throw usage("name files, or give --schema", "see: aether validate --help");
+  if (kind !== undefined) {
+    const schemaOf = Object.hasOwn(jsonSchemas, kind) ? jsonSchemas[kind] : undefined;
+    if (schemaOf === undefined)
+      throw usage(`--schema takes ${Object.keys(jsonSchemas).join(", ")}`, "for example: --schema blueprint");
+    shell.out(`${JSON.stringify(schemaOf(), null, 2)}\n`);
+    return exit.done;
+  }
+  const { objects, clusters, others, warnings } = await readAllFiles(call, shell);
+  const cluster = findClusterFile(clusters);
+  if (cluster !== undefined) await readClusterFile(cluster.file, shell);
+  for (const { document, workloads } of objects)
+    for (const workload of workloads) await inFile(document.file, checkLocalArtifact(withAbsolutePaths(document.file, workload)));
+  const listed = objects.map(({ kind: noun, name, document }) => ({ noun, name, file: document.file }));
+  const found = `${counted(objects.length, "object")}${cluster === undefined ? "" : " and the cluster's own file"}`;
+  const result = { objects: listed, cluster: cluster?.file ?? null, warnings };
+  printResult(call, shell, result, `no faults in ${counted(clusters.length + others.length, "file")}: ${found}`);
+  return exit.done;
+};

@@ -1,0 +1,101 @@
+/** `aether diff`, `apply` and `export` of all kinds, and owners, on a real cluster of one member with its agent. */
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { exit } from "../base/terminal/failure.ts";
+import { Operator } from "../testing/operator.ts";
+
+const operator = new Operator(
+  "files",
+  '[cluster]\nname = "files"\nsize = 1\n[cloud]\nprovider = "local"\n[members]\nentrances = false\n',
+);
+const [live, exported] = [join(operator.folder, "live"), join(operator.folder, "exported")];
+mkdirSync(live);
+
+async function aether(line: string, code: number = exit.done): Promise<string> {
+  const ended = await operator.run(...line.split(" "));
+  expect(ended.code, `${line}\n${ended.stdout}${ended.stderr}`).toBe(code);
+  return ended.stdout + ended.stderr;
+}
+function write(name: string, text: string): string {
+  writeFileSync(join(live, name), text);
+  return join(live, name);
+}
+const small = 'cpu = 0.1\nmemory = "64MiB"\n';
+
+beforeAll(() => aether(`cluster bootstrap ${operator.file}`), 300_000);
+afterAll(async () => {
+  await operator.run("cluster", "destroy", "--yes");
+  await operator.dispose();
+}, 200_000);
+
+describe("a folder of all kinds", { timeout: 400_000 }, () => {
+  write("run.sh", "exec sleep 600\n");
+  write("web.toml", `artifact = "./run.sh"\ncommand = ["sh", "run.sh"]\n${small}`);
+  write("shop.toml", `name = "shop"\n[[services]]\ncommand = ["sleep", "600"]\n${small}[deployment]\nhealthy_for = "0s"\n`);
+  write(
+    "fleet.toml",
+    '[pools.batch]\n[tenants.team]\nmemory = "1GiB"\n[fencing.n1]\nlevels = []\n[alert_rules.cpu]\nenabled = false\n',
+  );
+
+  it("is refused as a whole for one object, at its line, before anything is uploaded", async () => {
+    const wrong = write("wrong.toml", "\n[entrances.a9]\n");
+    expect(await aether(`apply ${live}`, exit.rejected)).toContain(`${wrong}:2:12: entrance a9: there is no node a9`);
+    rmSync(wrong);
+    expect(await operator.json("artifact", "list")).toMatchObject({ artifacts: [] });
+  });
+
+  it("is shown with what would wait, and applied in one entry as it was reviewed", async () => {
+    const huge = write("huge.toml", 'command = ["sleep", "1"]\nmemory = "900TiB"\n');
+    const shown = await aether(`diff ${live} --owner ci`, exit.differs);
+    expect(shown).toMatch(/^\+ tenant team\n {4}memory = "1GiB"\n[^]*^\+ application shop: deploys shop.1\n/m);
+    expect(shown).toMatch(/^huge would wait: 0 of 1 instance would find a node; memory: 1 node short by/m);
+    rmSync(huge);
+    await aether(`apply ${live} --owner ci --revision ${/--revision (\w+)/.exec(shown)?.[1]}`, exit.rejected);
+    const plan = JSON.parse((await operator.run("diff", live, "--owner", "ci", "-o", "json")).stdout) as { revision: string };
+    expect(plan).toMatchObject({ differs: true, changes: { length: 6 }, fit: { instances: 2, waiting: [] } });
+    expect(await aether(`apply ${live} --owner ci --revision ${plan.revision}`)).toMatch(
+      /^applied 6 changes .*\nweb is running[^]*shop.1 is complete/m,
+    );
+    expect(await aether(`diff ${live} --owner ci --prune`)).toBe("no changes in 6 objects\n");
+  });
+
+  it("comes back as files that change nothing", async () => {
+    await aether(`export --to ${exported}`);
+    expect(readdirSync(exported).join(" ")).toBe(
+      "alert-rules.toml application-shop.toml cluster.toml fencing.toml fleet.toml tenants.toml workload-web.toml",
+    );
+    expect(await aether(`diff ${exported}`)).toBe("no changes in 6 objects\n");
+    expect(await aether("export workload/web")).toBe(readFileSync(join(exported, "workload-web.toml"), "utf8"));
+    expect(await aether("export"), "as in 0.5.0").toBe("[pools.batch]\n");
+    await aether(`export --to ${exported}`, exit.rejected);
+    writeFileSync(join(exported, "cluster.toml"), `${readFileSync(operator.file, "utf8")}[backup]\ninterval = "7m"\n`);
+    expect(await aether(`diff ${exported}`, exit.differs)).toMatch(/^~ cluster files\n {4}backup.interval: .* -> 7m/);
+  });
+
+  it("belongs to its owner, who alone changes and prunes it", async () => {
+    expect(await aether("tenant set team --instances 3", exit.rejected)).toContain("tenant team belongs to the owner ci");
+    await aether(`apply ${live} --owner ci --drift record`);
+    await aether("tenant set team --instances 3");
+    expect(await aether("fleet owner list --drifted")).toMatch(/^tenant\/team +ci +record +admin /m);
+    rmSync(join(live, "web.toml"));
+    expect(await aether(`apply ${live} --owner ci --prune`, exit.rejected)).toMatch(
+      /instances: 3 -> \(none\)[^]*this removes workload web/,
+    );
+    expect(await operator.json("apply", live, "--owner", "ci", "--prune", "--yes")).toMatchObject({
+      changed: true,
+      changes: [
+        { noun: "tenant", action: "change" },
+        { noun: "workload", name: "web", action: "remove" },
+      ],
+    });
+  });
+
+  it("keeps its owners in a backup", async () => {
+    const { commit } = await operator.json<{ commit: string }>("backup", "create");
+    await aether("fleet owner remove pool/batch --yes");
+    expect(await aether("fleet owner list")).not.toContain("pool/batch");
+    await aether(`backup restore ${commit} --yes`);
+    expect(await aether("fleet owner list")).toMatch(/^pool\/batch +ci +record /m);
+  });
+});

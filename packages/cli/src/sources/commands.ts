@@ -1,0 +1,44 @@
+import type { Domain } from "../base/terminal/command.ts";
+import { allOutputs, file, tableAndJson, yes } from "../base/terminal/flags.ts";
+import { fleetExportFlags } from "../metal/fleet-file/commands.ts";
+
+export const sources: Domain = {
+  heading: "Files",
+  groups: [{ path: ["fleet", "owner"], summary: "Who owns which object, and what others have changed" }],
+  commands: [
+    {
+      path: ["export"],
+      summary: "Write what the cluster has as files",
+      about:
+        "Applying them changes nothing. Artifacts and secrets are named, not exported.\n" +
+        "Without OBJECT and --to it prints what `aether fleet export` prints.",
+      examples: [
+        { line: "aether export --to live/", about: "all objects, and the cluster's own file" },
+        { line: "aether export workload/web", about: "its workload file" },
+        { line: "aether export application/shop", about: "its blueprint" },
+      ],
+      args: [{ name: "object", about: "KIND/NAME", optional: true }],
+      flags: [file("to", "DIR", "write the files into this folder"), ...fleetExportFlags],
+      outputs: tableAndJson,
+      load: () => import("./export.ts"),
+    },
+    {
+      path: ["fleet", "owner", "list"],
+      summary: "Show the objects that have an owner, and who else has changed them",
+      examples: [{ line: "aether fleet owner list --drifted", about: "" }],
+      args: [],
+      flags: [{ name: "drifted", kind: "switch", about: "only those that another has changed" }],
+      outputs: allOutputs,
+      load: async () => ({ run: (await import("./owners.ts")).list }),
+    },
+    {
+      path: ["fleet", "owner", "remove"],
+      summary: "Leave an object without an owner; it stays as it is",
+      examples: [{ line: "aether fleet owner remove workload/web", about: "" }],
+      args: [{ name: "object", about: "KIND/NAME" }],
+      flags: [yes],
+      outputs: tableAndJson,
+      load: async () => ({ run: (await import("./owners.ts")).remove }),
+    },
+  ],
+};

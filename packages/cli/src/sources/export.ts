@@ -1,0 +1,84 @@
+/** `aether export`. Without an object and --to it is `aether fleet export`, as in 0.5.0. */
+import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import * as Schema from "effect/Schema";
+import { exportObjects, type Exported } from "@aether/core/internal/sources/file/write";
+import { ObjectId, parseId } from "@aether/core/internal/sources/object/object";
+import type { ObjectShown } from "@aether/core/internal/sources/object/routes";
+import { clientOf, type Api } from "../base/context/api.ts";
+import type { Connection } from "../base/context/connection.ts";
+import { withFeature } from "../base/context/with-feature.ts";
+import { ownTenant } from "../base/pki/person.ts";
+import type { Run } from "../base/terminal/command.ts";
+import { counted } from "../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../base/terminal/failure.ts";
+import { printable } from "../base/terminal/printable.ts";
+import { printResult } from "../base/terminal/result.ts";
+import { homePath } from "../base/terminal/text-file.ts";
+import { readClusterFileText, run as exportFleet } from "../metal/fleet-file/export.ts";
+
+export const run: Run = async (call, shell) => {
+  const [id, folder] = [call.args["object"], call.text("to")];
+  if (id === undefined && folder === undefined) {
+    const code = await exportFleet(call, shell);
+    if (shell.errIsTerminal && !call.switched("cluster") && !call.switched("schema"))
+      shell.err("note: these are only pools and the objects for machines; for all: aether export --to DIR\n");
+    return code;
+  }
+  if (call.text("format") !== undefined || call.switched("cluster") || call.switched("schema"))
+    throw usage("--format, --cluster and --schema are for the fleet's file alone", "leave them out");
+  if (id !== undefined && !Schema.is(ObjectId)(id))
+    throw usage(`${JSON.stringify(id)} is not KIND/NAME`, "for example workload/web or application/shop; for all: --to DIR");
+  const { files, faults } = await withFeature("exports of all kinds", call, shell, (connection) => readExport(connection, id), 6);
+  if (folder === undefined) printResult(call, shell, { files }, files.map(({ text }) => text.trimEnd()).join("\n"));
+  else {
+    await writeFiles(homePath(folder), files);
+    printResult(
+      call,
+      shell,
+      { folder, files: files.map(({ name }) => name) },
+      `wrote ${counted(files.length, "file")} into ${printable(folder)}`,
+    );
+  }
+  if (faults.length === 0) return exit.done;
+  const lines = [
+    `no file can say all of ${counted(faults.length, "object")}:`,
+    ...faults.map((fault) => `  ${printable(fault)}`),
+  ];
+  throw new Failure(exit.failed, lines.join("\n"), "the others are exact; before you apply these, see: aether diff FILE");
+};
+
+async function readExport({ api, context }: Connection, id: string | undefined): Promise<Exported> {
+  if (id !== undefined) return exportObjects([await clientOf(api).objects.get(parseId(id).kind, parseId(id).name)]);
+  const { files, faults } = exportObjects(await readObjects(api));
+  // A tenant's people do not see the cluster's configuration.
+  const cluster =
+    (await ownTenant(context)) === undefined ? [{ name: "cluster.toml", text: (await readClusterFileText(api)).text }] : [];
+  return { files: [...cluster, ...files], faults };
+}
+
+async function readObjects(api: Api): Promise<readonly ObjectShown[]> {
+  const objects: ObjectShown[] = [];
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const page: { objects: readonly ObjectShown[]; next?: string } = await clientOf(api).objects.list({
+      query: { after },
+      timeoutMs: 60_000,
+    });
+    objects.push(...page.objects);
+    after = page.next;
+  }
+  return objects;
+}
+
+/** A file of an earlier export would bring back an object that has been removed since, so the folder must have none. */
+async function writeFiles(folder: string, files: Exported["files"]): Promise<void> {
+  await mkdir(folder, { recursive: true });
+  const there = (await readdir(folder)).find((name) => /^[^.].*\.(?:toml|json)$/i.test(name));
+  if (there !== undefined)
+    throw new Failure(
+      exit.rejected,
+      printable(`${folder} has ${there} already`),
+      "name a folder without TOML and JSON files; nothing was written",
+    );
+  for (const { name, text } of files) await writeFile(join(folder, name), text, { flag: "wx" });
+}

@@ -1,0 +1,53 @@
+/** The files that `aether apply`, `diff` and `validate` name, read into objects. */
+import { allKinds } from "@aether/core/internal/metal/fleet-file/kinds";
+import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
+import { kindOf, readFiles, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import type { Invocation } from "../base/terminal/command.ts";
+import { exit, Failure, usage } from "../base/terminal/failure.ts";
+import { printable } from "../base/terminal/printable.ts";
+import type { Shell } from "../base/terminal/shell.ts";
+import { faultsFailure, readDocuments } from "../metal/fleet-file/files.ts";
+import { fileEnvironment } from "../workloads/workload/file.ts";
+import { warn } from "../workloads/workload/warnings.ts";
+
+export interface Files extends Omit<ReadFiles, "faults"> {
+  /** All but the cluster's own. */
+  readonly others: readonly TextDocument[];
+  /** They have nothing that the fleet files of 0.5.0 could not have. */
+  readonly hasOnlyMachineTables: boolean;
+}
+
+const pages = { "workload file": "workload", blueprint: "blueprint", "fleet file": "fleet", "cluster file": "cluster" };
+
+/** Prints the warnings. Throws a Failure with the faults of all files. */
+export async function readAllFiles(call: Invocation, shell: Shell): Promise<Files> {
+  const stage = call.text("stage");
+  if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
+  const documents = await readDocuments(call.texts("file"));
+  const { faults, ...read } = readFiles(documents, { around: (file) => fileEnvironment(file, shell.env), stage });
+  if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
+  warn(shell, read.warnings);
+  const others = documents.filter((document) => !read.clusters.includes(document));
+  const machineTables = new Set(["$schema", ...allKinds.map(fileKeyOf)]);
+  return {
+    ...read,
+    others,
+    hasOnlyMachineTables: others.every(({ tree }) => Object.keys(tree).every((key) => machineTables.has(key))),
+  };
+}
+
+/** The reference of the file that has this fault. */
+export function pageOf(documents: readonly TextDocument[], fault: Partial<PlacedFault>): string {
+  const document = documents.find(({ file }) => file === fault.file);
+  return `docs/reference/${pages[document === undefined ? "fleet file" : kindOf(document)]}-toml.md`;
+}
+
+/** Names the file in a failure, since a command may have read a thousand. */
+export const inFile = <A>(file: string, work: Promise<A>): Promise<A> =>
+  work.catch((error: unknown) => {
+    throw error instanceof Failure
+      ? new Failure(error.code, `${printable(file)}: ${error.message}`, error.hint, error.reason)
+      : error;
+  });

@@ -1,0 +1,85 @@
+/** A plan for people, and as the JSON of a command. */
+import type { Change, Fit } from "@aether/core/internal/sources/apply/shapes";
+import { changedKeys, type ChangedKey } from "@aether/core/internal/sources/file/write";
+import { objectText } from "@aether/core/internal/sources/object/object";
+import type { Written } from "../base/context/api.ts";
+import { counted } from "../base/terminal/counted.ts";
+import { printable } from "../base/terminal/printable.ts";
+import type { Following } from "../delivery/deploy/follow.ts";
+import { warn } from "../workloads/workload/warnings.ts";
+import type { MadePlan } from "./plan.ts";
+
+const valueCharsMax = 160;
+
+export function showPlan({ plan, request }: MadePlan, warnings: readonly string[], { call, shell }: Following): void {
+  const lines =
+    call.output === "json"
+      ? []
+      : [...plan.changes.flatMap((change) => changeLines(change, request.owner)), ...fitLines(plan.fit)];
+  shell.out(lines.map((line) => `${printable(line)}\n`).join(""));
+  for (const note of plan.notes) shell.err(`note: ${printable(note)}\n`);
+  warn(shell, warnings);
+}
+
+export function changeLines(change: Change, owner = ""): readonly string[] {
+  const { action, deployments = [] } = change;
+  const title = objectText(change);
+  if (action === "remove") return [`- ${title}`];
+  if (action === "consent") return [`~ ${title}: its automatic approval is recorded as yours`];
+  if (action === "own") return [`~ ${title}: it is recorded as ${owner}'s`];
+  if (action === "disown") return [`~ ${title}: it is no longer ${owner}'s`];
+  const keys = changedKeys(change).map((key) =>
+    action === "add" ? `${key.key} = ${shortened(key.after, 0)}` : differenceText(key),
+  );
+  const deploys = deployments.length === 0 ? "" : `: deploys ${deployments.join(", ")}`;
+  return [
+    `${action === "add" ? "+" : "~"} ${title}${deploys}`,
+    ...(keys.length === 0 && action !== "add" ? ["(no key: the order of entries, or what a deployment has left)"] : keys).map(
+      (line) => `    ${line}`,
+    ),
+  ];
+}
+
+/** Of long values, such as a file's text, it shows the place where they begin to differ. */
+function differenceText({ key, before, after }: ChangedKey): string {
+  let same = 0;
+  while (before !== null && same < before.length && before[same] === after?.[same]) same++;
+  const from = Math.max(before?.length ?? 0, after?.length ?? 0) > valueCharsMax ? Math.max(0, same - 20) : 0;
+  return `${key}: ${shortened(before, from)} -> ${shortened(after, from)}`;
+}
+
+function shortened(value: string | null, from: number): string {
+  if (value === null) return "(none)";
+  return `${from > 0 ? "…" : ""}${value.slice(from, from + valueCharsMax).toWellFormed()}${value.length > from + valueCharsMax ? "…" : ""}`;
+}
+
+export function fitLines({ instances, complete, waiting }: Fit): readonly string[] {
+  const rest = complete ? [] : ["the others are too many to be tried"];
+  if (waiting.length === 0)
+    return [...(instances === 0 ? [] : [`there are nodes for ${counted(instances, "instance")}`]), ...rest];
+  const lines = waiting.map(
+    ({ name, instances: wanted, placed, reasons }) =>
+      `${name} would wait: ${placed} of ${counted(wanted, "instance")} would find a node; ${reasons.join("; ")}`,
+  );
+  return [...lines, ...rest];
+}
+
+/** For -o json. `changes` have the form that they had for the fleet files of 0.5.0. */
+export function planResult({ plan: { revision, changes, notes, unlisted, fit } }: MadePlan, warnings: readonly string[]): object {
+  const shown = changes.map((change) => {
+    const { kind: noun, name, action, deployments } = change;
+    return { noun, name, action, keys: changedKeys(change), deployments };
+  });
+  return { revision, changes: shown, warnings, notes, unlisted, fit };
+}
+
+export function summarisePlan({ request, plan: { changes, revision, unlisted } }: MadePlan, written: Written | null): string {
+  const kept =
+    request.prune === true || unlisted === 0
+      ? ""
+      : `\nkept: ${counted(unlisted, "object")} that the files do not have; --prune removes such`;
+  if (changes.length === 0) return `no changes in ${counted(request.objects.length, "object")}${kept}`;
+  const count = counted(changes.length, "change");
+  if (written !== null) return `applied ${count} of revision ${revision} in entry ${written.index}${kept}`;
+  return `${count}, none applied; to apply exactly these, give aether apply the same files and flags, and --revision ${revision}${kept}`;
+}

@@ -1,0 +1,148 @@
+/** Asks the cluster for the plan of some files, commits it, and follows what it starts. */
+import * as Schema from "effect/Schema";
+import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
+import { objectsMax, type ApplyRequest } from "@aether/core/internal/sources/apply/commands";
+import { planBytesMax } from "@aether/core/internal/sources/apply/routes";
+import { withChangedSpecs, type Change, type PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import { placeAt } from "@aether/core/internal/sources/file/read";
+import { fleetKindOf } from "@aether/core/internal/sources/object/kinds";
+import { idOf, type DeclaredObject } from "@aether/core/internal/sources/object/object";
+import { artifactsIn } from "@aether/core/internal/sources/object/routes";
+import { OnDrift, OwnerName } from "@aether/core/internal/sources/ownership/events";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { clientOf, once, type Written } from "../base/context/api.ts";
+import type { Connection } from "../base/context/connection.ts";
+import { readFeatureLevel } from "../base/context/require-feature-level.ts";
+import { withFeature } from "../base/context/with-feature.ts";
+import type { Invocation } from "../base/terminal/command.ts";
+import { exit, Failure, usage } from "../base/terminal/failure.ts";
+import type { Shell } from "../base/terminal/shell.ts";
+import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
+import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
+import { faultsFailure } from "../metal/fleet-file/files.ts";
+import { followStart } from "../workloads/workload/follow.ts";
+import { warnOfUnknownNames } from "../workloads/workload/warnings.ts";
+import { pageOf, type Files } from "./files.ts";
+import { hasUploads, Pinner } from "./pin.ts";
+
+export interface MadePlan {
+  readonly request: ApplyRequest;
+  readonly plan: PlanAnswer;
+  /** Sends the local files of the objects that change. */
+  readonly upload: () => Promise<void>;
+}
+
+const timeoutMs = 60_000;
+
+/** Throws on flags that do not fit each other, or the files. */
+export function parsePlanFlags(call: Invocation, { others, hasOnlyMachineTables }: Files): Omit<ApplyRequest, "objects"> {
+  const [owner, onDrift, prune, takeOver] = [
+    call.text("owner"),
+    call.text("drift"),
+    call.switched("prune"),
+    call.switched("take-over"),
+  ];
+  if (owner !== undefined && !Schema.is(OwnerName)(owner))
+    throw usage("--owner must be 1 to 63 letters, digits and . _ : / -", "for example --owner ci");
+  if (onDrift !== undefined && !Schema.is(OnDrift)(onDrift))
+    throw usage("--drift must be refuse or record", "see: aether apply --help");
+  if (owner === undefined && (onDrift !== undefined || takeOver))
+    throw usage("--drift and --take-over need an owner", "add --owner NAME");
+  if (owner === undefined && prune && !hasOnlyMachineTables)
+    throw usage("beyond pools and the objects for machines, --prune removes only what an owner has", "add --owner NAME");
+  // The piped output of a command that failed is an empty file too, and must not remove everything.
+  if (prune && others.every(({ tree }) => Object.keys(tree).length === 0))
+    throw usage(
+      "the files are empty, so --prune would remove every object",
+      "to do that, apply a file with an empty table: [classes]",
+    );
+  return {
+    ...(owner !== undefined && { owner }),
+    ...(onDrift !== undefined && { onDrift }),
+    prune,
+    takeOver,
+    replace: call.switched("replace"),
+  };
+}
+
+export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
+  withFeature(
+    "plans of all kinds",
+    call,
+    shell,
+    async (connection) => {
+      if ((await readFeatureLevel(connection.api)) >= 6) return await use(connection);
+      throw new Failure(
+        exit.rejected,
+        "one plan for all kinds of file needs feature level 6, and this cluster is below it",
+        "see: aether cluster upgrade --help; until then give each file to its own command (docs/concepts/files.md)",
+      );
+    },
+    6,
+  );
+
+/** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. */
+export async function makePlan(files: Files, { connection, call, shell }: Following): Promise<MadePlan> {
+  const pinner = new Pinner(connection, shell);
+  const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
+  const byId = new Map(files.objects.map((object) => [idOf(object), object]));
+  const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
+  const uploads = [
+    ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
+  ];
+  const body = { ...request, uploads };
+  if (request.objects.length > objectsMax || Buffer.byteLength(JSON.stringify(body)) > planBytesMax)
+    throw usage(
+      `one plan has at most ${objectsMax} objects, of ${planBytesMax / 2 ** 20} MiB in all`,
+      "split the files among several owners",
+    );
+  const plan = await clientOf(connection.api).plans.make({ body, timeoutMs });
+  const faults = plan.faults.map((fault) => {
+    const object = byId.get(fault.object ?? "");
+    return object === undefined ? fault : placeAt(object, fault);
+  });
+  if (faults[0] !== undefined) throw faultsFailure(faults, exit.rejected, pageOf(files.others, faults[0]));
+  await warnOfChanges(request, plan.changes, connection, shell);
+  const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
+  return { request, plan, upload: () => pinner.upload(changed) };
+}
+
+async function warnOfChanges(
+  { objects }: ApplyRequest,
+  changes: readonly Change[],
+  connection: Connection,
+  shell: Shell,
+): Promise<void> {
+  const ofFleet = changes.flatMap((change) => {
+    const kind = fleetKindOf(change.kind);
+    return kind === undefined ? [] : { kind, name: change.name, before: null, after: change.after as object | null };
+  });
+  await warnOfImages(connection.api, ofFleet, shell);
+  if (changes.length === 0) return;
+  const specs = objects.flatMap(({ kind, name, spec }) => {
+    if (kind === "workload") return { name, spec: spec as WorkloadSpec };
+    const { services = [], jobs = [] } = kind === "application" ? (spec as DeclaredApplication) : {};
+    return [...services.map((service) => ({ name: service.name, spec: service.content.spec })), ...jobs];
+  });
+  for (const [tenant, all] of Map.groupBy(specs, ({ spec }) => spec.tenant))
+    await warnOfUnknownNames(connection, shell, all, tenant);
+}
+
+export function commitPlan({ request, plan }: MadePlan, rollOut: boolean, { api }: Connection): Promise<Written> {
+  const body = { ...withChangedSpecs(request, plan.changes), revision: plan.revision, rollOut };
+  return clientOf(api).plans.apply(once({ body, timeoutMs }));
+}
+
+/** As `aether run` and `aether deploy` do. It throws at the first that fails; the others go on without it. */
+export async function followChanges(
+  changes: readonly Change[],
+  written: Written,
+  { connection, call, shell }: Following,
+): Promise<void> {
+  // The one result of -o json is printed already.
+  const quiet = call.output === "json" ? { ...shell, out: () => undefined } : shell;
+  for (const { kind, name, after } of changes)
+    if (kind === "workload" && after !== null) await followStart(connection, name, written, call, quiet);
+  const ids = changes.flatMap(({ deployments = [] }) => deployments);
+  if (ids.length > 0) await followToConclusion({ connection, call, shell: quiet }, ids, "rest");
+}

@@ -1,0 +1,93 @@
+/** Tries the ordinary commands of objects one after another, as their caller, and collects what they would write. */
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { DeploymentRequested } from "../../delivery/deployment/events.ts";
+import { jsonBytes } from "../../workloads/spec/rules.ts";
+import type { ObjectKind } from "../object/kind.ts";
+import { idOf, objectText, type Named } from "../object/object.ts";
+import type { Change, PlanFault } from "./shapes.ts";
+
+export class Attempt {
+  /** The world after all that has been accepted so far. */
+  readonly draft: DraftWorld;
+  readonly events: DomainEvent[] = [];
+  readonly changes: Change[] = [];
+  readonly faults: PlanFault[] = [];
+  readonly warnings: string[] = [];
+  readonly notes: string[] = [];
+  /** Of the events that {@link change} has kept. */
+  eventBytes = 0;
+  readonly context: DecideContext;
+  readonly #registry: Registry;
+
+  constructor(registry: Registry, world: World, context: DecideContext) {
+    [this.#registry, this.context] = [registry, context];
+    this.draft = new DraftWorld(world, registry, context);
+  }
+
+  fault(object: Named | null, { reason, message, hint }: Rejection): undefined {
+    const isNamed = object === null || message.includes(objectText(object));
+    const text = isNamed ? message : `${objectText(object)}: ${message}`;
+    this.faults.push({ object: object && idOf(object), path: [], reason, message: text, hint });
+  }
+
+  /** What the store checks before it lets a command be decided. */
+  authorize(type: string): Rejection | null {
+    const [{ actor }, { roles = [], tenants } = {}] = [this.context, this.#registry.command(type)];
+    if (roles.includes(actor.role) && (tenants === "own" || tenantOf(actor) === undefined)) return null;
+    return reject("forbidden", `${actor.role} ${actor.name} may not issue ${type}`, "ask an operator of the whole cluster");
+  }
+
+  parse(input: Command): Command | Rejection {
+    return this.authorize(input.type) ?? this.#typeOf(input).parse(input);
+  }
+
+  decide(input: Command): Decision {
+    const command = this.parse(input);
+    return "type" in command ? this.#typeOf(input).decide(this.draft, command, this.context) : command;
+  }
+
+  /**
+   * Tries all commands of one object, and keeps their events only if all are accepted and the object changes. So a file that is as it was
+   * does not start a workload that somebody has stopped. Returns the commands' answers.
+   */
+  change(kind: ObjectKind, name: string, commands: readonly Command[]): readonly unknown[] | Rejection {
+    const before = kind.read(this.draft, name) ?? null;
+    const [events, answers, undos]: [DomainEvent[], unknown[], (() => void)[]] = [[], [], []];
+    const undo = (): void => undos.toReversed().forEach((each) => each());
+    for (const command of commands) {
+      const decision = this.decide(command);
+      if ("rejected" in decision) {
+        undo();
+        return decision;
+      }
+      undos.push(this.draft.apply(decision.events));
+      events.push(...decision.events);
+      answers.push(decision.answer);
+    }
+    const after = kind.read(this.draft, name) ?? null;
+    // Further commands remove parts that `read` may not show, such as a service whose first deployment has failed.
+    if (isSameJson(before, after) && commands.length === 1) {
+      undo();
+      return answers;
+    }
+    const deployments = events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? id : []));
+    const action = after === null ? "remove" : before === null ? "add" : "change";
+    this.changes.push({ kind: kind.kind, name, action, before, after, ...(deployments.length > 0 && { deployments }) });
+    this.events.push(...events);
+    this.eventBytes += jsonBytes(events);
+    if (after !== null) this.draft.apply(kind.reserve?.(this.draft, after) ?? []);
+    return answers;
+  }
+
+  #typeOf({ type }: Command) {
+    const found = this.#registry.command(type);
+    if (found === undefined) throw new Error(`there is no command ${type}`);
+    return found;
+  }
+}

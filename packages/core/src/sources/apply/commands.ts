@@ -1,0 +1,37 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { hex, listOf } from "../../kernel/fields.ts";
+import { DeclaredObject } from "../object/object.ts";
+import { OnDrift, OwnerName } from "../ownership/events.ts";
+
+const optional = Schema.optionalKey;
+
+/** The leader does nothing else while it plans. */
+export const objectsMax = 5_000;
+
+export const ApplyRequest = Schema.Struct({
+  objects: listOf(DeclaredObject, objectsMax),
+  /** It owns all of `objects` from now on. */
+  owner: optional(OwnerName),
+  /** Default: what each object has, else refuse. */
+  onDrift: optional(OnDrift),
+  /** Takes objects from other owners. */
+  takeOver: optional(Schema.Boolean),
+  /** Removes what the owner has and `objects` lack. Without an owner: the objects of fleet files that they lack. */
+  prune: optional(Schema.Boolean),
+  /** Rolls back deployments under way that differ from their blueprint. */
+  replace: optional(Schema.Boolean),
+});
+export type ApplyRequest = typeof ApplyRequest.Type;
+
+/** `rollOut`: as in `ApplyFleet`. */
+export const applyFields = { ...ApplyRequest.fields, revision: hex(16, 16), rollOut: optional(Schema.Boolean) };
+
+/** It concerns many things, so its id is a constant. Each object needs the right to its own command. */
+export const ApplyObjects = defineCommand({
+  type: "ApplyObjects",
+  roles: ["operator"],
+  tenants: "own",
+  id: Schema.Literal("objects"),
+  fields: applyFields,
+});

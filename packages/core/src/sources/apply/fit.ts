@@ -1,0 +1,164 @@
+/**
+ * Whether the instances of a plan would find nodes: the auctions' formula on the nodes' present offers, with each instance taking room from
+ * the next. It is an estimate. It leaves out preemption, and the room that removals and old releases will free.
+ */
+import { agents } from "../../cluster/agent/state.ts";
+import { workloadName } from "../../delivery/release/release.ts";
+import type { World } from "../../kernel/world.ts";
+import { Tallies, tallyText, type Reason } from "../../workloads/auction/reasons.ts";
+import { plus } from "../../workloads/bid/protocol.ts";
+import { computeScore } from "../../workloads/bid/score.ts";
+import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
+import { poolRules } from "../../workloads/pool/state.ts";
+import { Bidders, type Bidder } from "../../workloads/scheduler/bidders.ts";
+import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
+import { charged, computeReservation, Ledger } from "../../workloads/scheduler/ledger.ts";
+import { Spread } from "../../workloads/scheduler/spread.ts";
+import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
+import { volumeDemand } from "../../workloads/scheduler/volume-claims.ts";
+import { needsIn } from "../../workloads/secret/needs.ts";
+import { portKey } from "../../workloads/spec/needs.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { liveServices, wantedRelease } from "../object/application.ts";
+import type { Change, Fit } from "./shapes.ts";
+
+export interface Demand {
+  /** Of the workload or the service. */
+  readonly name: string;
+  readonly workload: string;
+  readonly spec: WorkloadSpec;
+  readonly needs: readonly string[];
+}
+
+const [nodesMax, needsMax] = [5_000, 1_000];
+/** The most bids that are scored, because the member does nothing else meanwhile. */
+const effortMax = 300_000;
+
+/** `world` has the changes applied. */
+export function listDemands(world: World, changes: readonly Change[]): readonly Demand[] {
+  const demand = (name: string, workload: string, spec: WorkloadSpec) => ({
+    name,
+    workload,
+    spec,
+    needs: needsIn(world, spec, workload),
+  });
+  return changes.flatMap(({ kind, name, after }) => {
+    if (after === null) return [];
+    if (kind === "workload") return demand(name, name, after as WorkloadSpec);
+    return (kind === "application" ? liveServices(world, name) : []).flatMap((service) => {
+      const release = wantedRelease(world, service);
+      return release === null
+        ? []
+        : demand(service.id, workloadName(service.id, release), { ...release.spec, replicas: service.row.total });
+    });
+  });
+}
+
+/** Whom to ask for a bid, and about what. */
+export function listBidders(world: World, demands: readonly Demand[]): { names: readonly string[]; needs: readonly string[] } {
+  const names = (demands.length === 0 ? [] : world.by(agents, "standing", "active")).map(({ id }) => id);
+  const needs = [...new Set(demands.flatMap((demand) => demand.needs))].slice(0, needsMax);
+  return { names: names.filter((name) => findCandidate(world, name)?.unavailable === null).slice(0, nodesMax), needs };
+}
+
+/** `answers`: by node; null for one that was asked and did not answer. */
+export function estimateFit(world: World, demands: readonly Demand[], answers: Readonly<Record<string, unknown>>): Fit {
+  const ledger = new Ledger(world);
+  const [bidders, nodes] = [new Bidders(world, ledger, answers), Object.keys(answers)];
+  const waiting: Fit["waiting"][number][] = [];
+  let [instances, effort] = [0, 0];
+  for (const demand of demands.toSorted((a, b) => b.spec.priority - a.spec.priority)) {
+    effort += nodes.length * (demand.spec.type === "daemon" ? 2 : 1 + demand.spec.replicas);
+    if (effort > effortMax) return { instances, complete: false, waiting };
+    const trial = new Trial(world, ledger, bidders, demand, nodes);
+    const failures = trial.slots.flatMap((slot) => trial.place(slot) ?? []);
+    instances += trial.slots.length;
+    const reasons = failures[0]?.list().map(tallyText);
+    if (reasons === undefined) continue;
+    const counts = { instances: trial.slots.length, placed: trial.slots.length - failures.length };
+    waiting.push({ name: demand.name, ...counts, reasons: reasons.length === 0 ? ["nodes: none is on duty"] : reasons });
+  }
+  return { instances, complete: true, waiting };
+}
+
+/** The instances of one workload. */
+class Trial {
+  readonly slots: readonly string[];
+  readonly #world: World;
+  readonly #ledger: Ledger;
+  readonly #bidders: Bidders;
+  readonly #demand: Demand;
+  readonly #nodes: readonly string[];
+  readonly #running: ReadonlyMap<string, Placement>;
+  readonly #spread: Spread;
+  readonly #ports: readonly string[];
+
+  constructor(world: World, ledger: Ledger, bidders: Bidders, demand: Demand, nodes: readonly string[]) {
+    [this.#world, this.#ledger, this.#bidders, this.#demand, this.#nodes] = [world, ledger, bidders, demand, nodes];
+    const { type, replicas, constraints, spread, template } = demand.spec;
+    const running = world.by(placements, "workload", demand.workload).filter(({ row }) => isActive(row));
+    this.#running = new Map(running.map((each) => [each.row.slot, each]));
+    const matches = (name: string): boolean => {
+      const node = findCandidate(world, name);
+      return node !== undefined && ineligibility(node, constraints) === null;
+    };
+    this.slots = type === "daemon" ? nodes.filter(matches) : Array.from({ length: replicas }, (_, slot) => String(slot));
+    this.#spread = new Spread(world, spread?.by, running);
+    this.#ports = template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
+  }
+
+  /** Null when it finds a node. A running instance first gives up what it holds. */
+  place(slot: string): Tallies | null {
+    const [{ workload, spec }, own] = [this.#demand, this.#running.get(slot)?.row];
+    if (own !== undefined) this.#charge(own.node, own.reservation, -1);
+    const base = computeReservation(spec.template);
+    const asked = plus(base, volumeDemand(this.#world, { workload, slot, spec }, "node"));
+    const tallies = new Tallies();
+    const held = spec.tenant === undefined ? undefined : charged(this.#ledger.account("tenant", spec.tenant), asked);
+    const excess = held && quotaExcess(this.#world, spec.tenant ?? "", held);
+    if (excess != null) return new Tallies([{ ...excess, nodes: 0 }]);
+    const isBound = spec.template.stay === true || spec.template.volumes.some(({ driver }) => !isShared(driver));
+    const only = spec.type === "daemon" ? slot : isBound ? own?.node : undefined;
+    let best: { readonly node: string; readonly score: number } | undefined;
+    const candidates = only === undefined ? this.#nodes : [only];
+    for (const node of candidates) {
+      const score = this.#score(node, asked, own?.node === node ? own : undefined);
+      if (typeof score !== "number") tallies.add(score);
+      else if (score > (best?.score ?? 0)) best = { node, score };
+    }
+    if (best === undefined) return tallies;
+    // A job holds its room only while it runs.
+    if (spec.type === "job") return null;
+    this.#charge(best.node, asked, 1);
+    for (const port of this.#ports) this.#ledger.takePort(best.node, port);
+    return null;
+  }
+
+  /** `own`: the instance runs on this node now. It holds its ports there, and stays if it asks for no more than it has. */
+  #score(node: string, asked: Placement["row"]["reservation"], own: Placement["row"] | undefined): number | Reason {
+    const { spec, needs } = this.#demand;
+    const isHeld = (port: string): boolean => own?.ports?.includes(port) === true;
+    const open = own === undefined ? needs : needs.filter((need) => !isHeld(need.replace(/^port:/, "")));
+    const bidder: Bidder | Reason = this.#bidders.admit(node, spec.constraints, open);
+    if ("reason" in bidder) return bidder;
+    if (spec.spread?.strict === true && this.#spread.countAt(bidder) > 0) return { reason: "spread" };
+    const taken = this.#ports.find(
+      (port) => !isHeld(port) && (this.#ledger.isPortTaken(node, port) || this.#ledger.isEntrancePort(node, port)),
+    );
+    if (taken !== undefined) return { reason: "port", detail: `${taken} is taken` };
+    if (
+      own !== undefined &&
+      (["cpuMillis", "memoryBytes", "diskBytes"] as const).every((key) => asked[key] <= own.reservation[key])
+    )
+      return Infinity;
+    const state = { offer: bidder.offer, reserved: bidder.account.reserved, limits: bidder.profile.limits };
+    return computeScore(asked, state, poolRules(this.#world, spec.constraints.pool));
+  }
+
+  #charge(node: string, reservation: Placement["row"]["reservation"], times: 1 | -1): void {
+    this.#ledger.charge("node", node, reservation, times);
+    if (this.#demand.spec.tenant !== undefined) this.#ledger.charge("tenant", this.#demand.spec.tenant, reservation, times);
+    this.#spread.add(node, times);
+  }
+}

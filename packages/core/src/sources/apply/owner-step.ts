@@ -1,0 +1,67 @@
+/** The owners within a plan: what its owner gains and gives up, and what it changes of other owners' objects. */
+import { reject } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { listWarning } from "../../metal/fleet-file/plan.ts";
+import { kindNamed } from "../object/kinds.ts";
+import { idOf, objectText, type Named } from "../object/object.ts";
+import { findOwnership, decideDrift, tenantOfSpec } from "../ownership/decide.ts";
+import { DriftRecorded, OwnerRemoved, OwnerSet } from "../ownership/events.ts";
+import type { Attempt } from "./attempt.ts";
+import { ApplyObjects, type ApplyRequest } from "./commands.ts";
+
+/** For a plan without an owner. */
+export function attemptDrift(attempt: Attempt, world: World): void {
+  for (const change of attempt.changes.filter(({ action }) => action !== "consent")) {
+    const spec = change.after ?? change.before;
+    const drift = spec === null ? [] : decideDrift(world, change, spec, { command: ApplyObjects.type });
+    if ("rejected" in drift) attempt.fault(change, drift);
+    else attempt.events.push(...drift);
+    if (!("rejected" in drift) && drift[0]?.type === DriftRecorded.type)
+      attempt.notes.push(
+        `${objectText(change)} belongs to the owner ${findOwnership(world, change, spec)?.owner}: this is recorded as drift`,
+      );
+  }
+}
+
+/** `pruned`: what the owner had, and no longer lists. */
+export function attemptOwning(
+  attempt: Attempt,
+  world: World,
+  request: ApplyRequest,
+  owner: string,
+  pruned: readonly Named[],
+): void {
+  const changed = new Set(attempt.changes.map(idOf));
+  const refused = new Set(attempt.faults.map(({ object }) => object));
+  const note = (object: Named, action: "own" | "disown"): void => {
+    if (!changed.has(idOf(object)))
+      attempt.changes.push({ kind: object.kind, name: object.name, action, before: null, after: null });
+  };
+  const taken: string[] = [];
+  for (const object of request.objects.filter((each) => !refused.has(idOf(each)))) {
+    const spec = kindNamed(object.kind)?.read(attempt.draft, object.name);
+    if (spec === undefined) continue;
+    const row = findOwnership(world, object, spec);
+    if (row !== undefined && row.owner !== owner) {
+      // Two owners would undo each other's changes for ever, so this is refused also where the first lets others change the object.
+      const refusal = reject(
+        "conflict",
+        `${objectText(object)} belongs to the owner ${row.owner}`,
+        "to take it, add --take-over",
+      );
+      if (request.takeOver === true) taken.push(`${objectText(object)} from ${row.owner}`);
+      else attempt.fault(object, refusal);
+    }
+    const onDrift = request.onDrift ?? row?.onDrift ?? "refuse";
+    if (row?.owner === owner && row.onDrift === onDrift && row.drift === null) continue;
+    if (row?.drift != null && changed.has(idOf(object)))
+      attempt.notes.push(`this overwrites what ${row.drift.by} has changed of ${objectText(object)}`);
+    attempt.events.push(OwnerSet.of(idOf(object), { owner, tenant: tenantOfSpec(object, spec), onDrift }));
+    note(object, "own");
+  }
+  for (const object of pruned) {
+    attempt.events.push(OwnerRemoved.of(idOf(object), {}));
+    note(object, "disown");
+  }
+  attempt.warnings.push(...listWarning(taken.toSorted(), "this takes over"));
+}

@@ -1,0 +1,228 @@
+/**
+ * What applying objects would change (docs/internals/sources/apply.md). The route that plans and the command that applies both ask here.
+ *
+ * Invariant: but for those of owners, its events are those of ordinary commands, decided as the caller's in the order of the kinds. So an
+ * apply does nothing that its caller could not do command by command.
+ */
+import { hash } from "node:crypto";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import type { DeployPlan } from "../../delivery/application/shapes.ts";
+import { services } from "../../delivery/application/state.ts";
+import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import { qualified, sees, tenantOf } from "../../kernel/tenancy.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import type { World } from "../../kernel/world.ts";
+import { readFleetSpec } from "../../metal/fleet-file/kinds.ts";
+import { listWarning } from "../../metal/fleet-file/plan.ts";
+import { ArtifactTagged } from "../../workloads/artifact/events.ts";
+import { shortDigest } from "../../workloads/artifact/names.ts";
+import { jsonBytes } from "../../workloads/spec/rules.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import type { ObjectKind } from "../object/kind.ts";
+import { fleetKindOf, fromFleetSpec, inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
+import { idOf, objectText, parseId, type DeclaredObject, type Named } from "../object/object.ts";
+import { findOwnership } from "../ownership/decide.ts";
+import { OwnerSet } from "../ownership/events.ts";
+import { ownerships } from "../ownership/state.ts";
+import { Attempt } from "./attempt.ts";
+import type { ApplyRequest } from "./commands.ts";
+import { attemptFleet } from "./fleet-step.ts";
+import { attemptDrift, attemptOwning } from "./owner-step.ts";
+import { withChangedSpecs, type Plan } from "./shapes.ts";
+
+export interface PlanRequest extends ApplyRequest {
+  readonly rollOut?: boolean;
+  /** Digests of artifacts that count as uploaded. Only for a plan that is shown: its files are uploaded once it is accepted. */
+  readonly uploads?: readonly string[];
+}
+
+export interface Planned {
+  readonly plan: Plan;
+  /** To be written only if the plan has no faults. */
+  readonly events: readonly DomainEvent[];
+  readonly after: World;
+}
+
+/** Events are counted as JSON, which is no smaller than their encoding in the log. The rest is for what an entry has around them. */
+const changesBytesMax = entryBytesMax - 16 * 1024;
+const [faultsMax, passesMax] = [100, 3];
+
+export function planObjects(registry: Registry, world: World, request: PlanRequest, context: DecideContext): Planned | Rejection {
+  const refusal = actorRefusal(world, context) ?? validateRequest(world, request);
+  if (refusal !== null) return refusal;
+  const attempt = new Attempt(registry, world, context);
+  attempt.draft.apply((request.uploads ?? []).map((digest) => assumeUploaded(digest, context)));
+  const owner = request.owner === undefined ? undefined : qualified(request.owner, tenantOf(context.actor));
+  const listed = request.objects.filter((object) => admit(attempt, object)).toSorted(inPlanOrder);
+  const unlisted = findUnlisted(world, request, owner, context);
+  const pruned = request.prune === true ? unlisted : [];
+  const existing = pruned.filter((object) => isStillOwned(world, object, owner));
+
+  // Removals come first, since they free fence devices, and room under limits.
+  attemptRemovals(attempt, existing.filter((object) => !isOfFleet(object)).toReversed());
+  const fleet = attemptFleet(attempt, listed.filter(isOfFleet), existing.filter(isOfFleet), request.rollOut === true);
+  attemptDeclarations(
+    attempt,
+    world,
+    listed.filter((object) => !isOfFleet(object)),
+    request,
+  );
+  if (owner === undefined) attemptDrift(attempt, world);
+  else attemptOwning(attempt, world, request, owner, pruned);
+
+  const { events, warnings, notes } = attempt;
+  const changes = attempt.changes.toSorted(inPlanOrder);
+  const bytes = Math.max(jsonBytes(events), jsonBytes(withChangedSpecs(request, changes).objects));
+  if (bytes > changesBytesMax) attempt.fault(null, tooLarge);
+  // The revision of fleet files alone is that of `ApplyFleet`, so either command takes what the other has shown.
+  const isFleetAlone = fleet !== undefined && owner === undefined && request.objects.every(isOfFleet);
+  const reviewed = [fleet?.revision, changes, warnings, owner, request.onDrift];
+  const plan = {
+    revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
+    changes,
+    faults: attempt.faults.slice(0, faultsMax),
+    warnings,
+    ...(fleet?.rollouts && { rollouts: fleet.rollouts }),
+    notes,
+    unlisted: unlisted.length,
+  };
+  return { plan, events, after: attempt.draft };
+}
+
+const isOfFleet = ({ kind }: Named): boolean => fleetKindOf(kind) !== undefined;
+
+function validateRequest(world: World, { objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
+  if (featureLevelOf(world) < OwnerSet.level)
+    return reject("feature_level", "applying all kinds at once needs feature level 6", "see: aether cluster upgrade --help");
+  const unknown = objects.find(({ kind }) => kindNamed(kind) === undefined);
+  if (unknown !== undefined)
+    return reject(
+      "invalid",
+      `there is no kind ${unknown.kind}`,
+      `the kinds are ${objectKinds.map(({ kind }) => kind).join(", ")}`,
+    );
+  const [twice] = [...Map.groupBy(objects, idOf).values()].find((same) => same.length > 1) ?? [];
+  if (twice !== undefined) return reject("invalid", `${objectText(twice)} is there twice`, "keep one of the two");
+  if (owner !== undefined) return null;
+  if (onDrift !== undefined || takeOver === true)
+    return reject("invalid", "--drift and --take-over need an owner", "add --owner NAME");
+  // Else one workload's file would remove all other workloads.
+  if (prune === true && !objects.every(isOfFleet))
+    return reject("invalid", "beyond the objects for machines, --prune removes only what an owner has", "add --owner NAME");
+  return null;
+}
+
+const assumeUploaded = (digest: string, { actor, at }: DecideContext): DomainEvent =>
+  ArtifactTagged.of(digest, {
+    name: qualified("upload", tenantOf(actor)),
+    version: shortDigest(digest),
+    file: "upload",
+    temporary: true,
+    uploaded: at,
+    by: actor.name,
+    bytes: 1,
+  });
+
+/** Whether the caller may name the object at all. One without a spec issues no command, so it is checked here what that would check. */
+function admit(attempt: Attempt, object: DeclaredObject): boolean {
+  const isGone = object.spec === undefined && readVisible(attempt.draft, attempt.context.actor, object) === undefined;
+  const refusal =
+    attempt.authorize(kindNamed(object.kind)?.command ?? "") ??
+    (isGone ? reject("stale", `there is no ${objectText(object)}`, "plan again") : null);
+  if (refusal !== null) attempt.fault(object, refusal);
+  return refusal === null;
+}
+
+/** What `prune` applies to, in the order of the kinds. */
+function findUnlisted(
+  world: World,
+  { objects }: ApplyRequest,
+  owner: string | undefined,
+  { actor }: DecideContext,
+): readonly Named[] {
+  const listed = new Set(objects.map(idOf));
+  const owned = world.by(ownerships, "owner", owner ?? "").flatMap(({ id, row }) => (sees(actor, row.tenant) ? parseId(id) : []));
+  const ofFleet = () => (tenantOf(actor) === undefined && objects.every(isOfFleet) ? fromFleetSpec(readFleetSpec(world)) : []);
+  const all: readonly Named[] = owner === undefined ? ofFleet() : owned;
+  return all.filter((object) => !listed.has(idOf(object))).toSorted(inPlanOrder);
+}
+
+/** False if the object is gone, or is now another tenant's of the same name. Then only the row of its ownership is removed. */
+function isStillOwned(world: World, object: Named, owner: string | undefined): boolean {
+  const spec = kindNamed(object.kind)?.read(world, object.name);
+  return spec !== undefined && (owner === undefined || findOwnership(world, object, spec) !== undefined);
+}
+
+function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
+  const removed: string[] = [];
+  for (const object of objects) {
+    const kind = kindNamed(object.kind);
+    if (kind?.remove === undefined) {
+      attempt.notes.push(`${objectText(object)} stays, without an owner: no file removes a ${object.kind}`);
+      continue;
+    }
+    const outcome = attempt.change(kind, object.name, kind.remove(attempt.draft, object.name));
+    if ("rejected" in outcome) attempt.fault(object, outcome);
+    else removed.push(objectText(object));
+  }
+  attempt.warnings.push(...listWarning(removed.toReversed(), "this removes"));
+}
+
+/**
+ * An object that is refused is tried again after the others, which may bring what it needs: a volume to read, or a free VLAN. The work ends
+ * once the plan is sure to be refused.
+ */
+function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: ApplyRequest): void {
+  const options = { world: attempt.draft, replace: request.replace === true, prune: request.prune === true };
+  let pending = objects.filter(({ spec }) => spec !== undefined);
+  for (let pass = 1; pending.length > 0; pass++) {
+    const refused: { readonly object: DeclaredObject; readonly rejection: Rejection }[] = [];
+    for (const object of pending) {
+      if (refused.length === faultsMax || attempt.eventBytes > changesBytesMax) break;
+      const kind = kindNamed(object.kind) as ObjectKind;
+      const outcome = attempt.change(kind, object.name, kind.declare?.(object.name, object.spec, options) ?? []);
+      if (!("rejected" in outcome)) noteOutcome(attempt, world, object, outcome[0], options.prune);
+      // What is there just so already is no fault, even if its caller could not declare it today.
+      else if (!isSameJson(readVisible(world, attempt.context.actor, object), object.spec ?? false))
+        refused.push({ object, rejection: outcome });
+    }
+    const isLast = pass === passesMax || [pending.length, faultsMax].includes(refused.length);
+    if (isLast) for (const { object, rejection } of refused) attempt.fault(object, rejection);
+    pending = isLast ? [] : refused.map(({ object }) => object);
+  }
+}
+
+function noteOutcome(
+  { draft, notes, warnings }: Attempt,
+  world: World,
+  { kind, name }: Named,
+  answer: unknown,
+  prune: boolean,
+): void {
+  if (kind === workloads.name && world.get(workloads, name)?.row.wanted === "stopped") {
+    const isStarted = draft.get(workloads, name)?.row.wanted === "running";
+    notes.push(
+      isStarted
+        ? `${name} is stopped, and its change starts it`
+        : `${name} stays stopped; to run it: aether workload start ${name}`,
+    );
+  }
+  if (kind !== "application") return;
+  const { missing, replaced, warnings: advice } = answer as DeployPlan;
+  const left = missing.filter((service) => world.get(services, service)?.row.removing === false);
+  notes.push(
+    ...advice,
+    ...(prune ? [] : left.map((each) => `${each} is not in the blueprint, and runs on; to stop it: aether app remove ${each}`)),
+  );
+  warnings.push(...listWarning(prune ? left : [], `this removes from ${name}:`), ...listWarning(replaced, "this rolls back"));
+}
+
+const tooLarge = reject(
+  "too_large",
+  `the changes take more than the ${bytesText(changesBytesMax)} of one apply`,
+  "apply some of the files first, without --prune, and then all: what is unchanged takes no room",
+);

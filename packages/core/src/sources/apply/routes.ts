@@ -1,0 +1,35 @@
+/** Planning and applying objects of all kinds. The plan has a handler in the daemon, which asks the nodes for bids. */
+import * as Schema from "effect/Schema";
+import { listOf } from "../../kernel/fields.ts";
+import { Written } from "../../kernel/route-shapes.ts";
+import { route, routeGroup } from "../../kernel/route.ts";
+import { Digest } from "../../workloads/spec/spec.ts";
+import { applyFields, ApplyObjects, ApplyRequest, objectsMax } from "./commands.ts";
+import { PlanAnswer } from "./shapes.ts";
+
+export const planBytesMax = 4 * 2 ** 20;
+const write = { roles: ["operator"], tenants: "own" } as const;
+
+export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at once.", {
+  make: route({
+    ...write,
+    method: "POST",
+    path: "/v1/objects/plan",
+    summary: "What applying these objects would change, and whether their instances would find nodes",
+    description:
+      "It changes nothing. A `spec` has the form that `GET /v1/objects` gives. `uploads` count as artifacts of the cluster.",
+    payload: Schema.Struct({ ...ApplyRequest.fields, uploads: Schema.optionalKey(listOf(Digest, objectsMax)) }),
+    bodyBytesMax: planBytesMax,
+    success: PlanAnswer,
+  }),
+  apply: route({
+    ...write,
+    method: "PUT",
+    path: "/v1/objects",
+    summary: "Apply these objects in one entry, if their plan still has this revision",
+    description: "Leave out the `spec` of each object that the plan does not change.",
+    payload: Schema.Struct(applyFields),
+    success: Written,
+    command: (_world, { payload }) => ApplyObjects.unparsed("objects", payload),
+  }),
+});

@@ -1,0 +1,72 @@
+/** A plan, as the API gives it. */
+import * as Schema from "effect/Schema";
+import { reasons, type Reason } from "../../kernel/command.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { idOf } from "../object/object.ts";
+import type { ApplyRequest } from "./commands.ts";
+
+const Text = Schema.String;
+const Texts = Schema.Array(Text);
+
+const Change = Schema.Struct({
+  kind: Text,
+  name: Text,
+  /** `consent`: only its automatic approval is recorded again. `own`: only its owner is set. `disown`: it stays, without an owner. */
+  action: Schema.Literals(["add", "change", "remove", "consent", "own", "disown"]),
+  /** Specs in the stored form. Null where there is none, and for `own` and `disown`. */
+  before: Schema.Unknown,
+  after: Schema.Unknown,
+  /** Those that an application's change starts. */
+  deployments: Schema.optionalKey(Texts),
+});
+export type Change = typeof Change.Type;
+
+const PlanFault = Schema.Struct({
+  /** KIND/NAME; null for a fault of the whole. */
+  object: Schema.NullOr(Text),
+  /** Of keys in a fleet file. Empty where no key is known. */
+  path: Schema.Array(Schema.Union([Text, Count])),
+  reason: Schema.Literals(Object.keys(reasons) as Reason[]),
+  message: Text,
+  hint: Text,
+});
+export type PlanFault = typeof PlanFault.Type;
+
+export const Plan = Schema.Struct({
+  /** A digest of the changes and warnings. Applying names it, so that only the plan that was seen is applied. */
+  revision: Text,
+  changes: Schema.Array(Change),
+  /** With any, nothing can be applied. */
+  faults: Schema.Array(PlanFault),
+  /** What a person should agree to first. */
+  warnings: Texts,
+  /** The warnings for applying with `rollOut`, if that would start anything. */
+  rollouts: Schema.optionalKey(Texts),
+  /** What a person may want to know, and need not agree to. */
+  notes: Texts,
+  /** How many objects `prune` would remove. */
+  unlisted: Count,
+});
+export type Plan = typeof Plan.Type;
+
+/** An estimate from the nodes' bids at this moment. */
+export const Fit = Schema.Struct({
+  /** Of the new and changed workloads and services: how many instances were looked at. */
+  instances: Count,
+  /** False: there were too many to look at all. */
+  complete: Schema.Boolean,
+  waiting: Schema.Array(Schema.Struct({ name: Text, instances: Count, placed: Count, reasons: Texts })),
+});
+export type Fit = typeof Fit.Type;
+
+export const PlanAnswer = named("Plan", Schema.Struct({ ...Plan.fields, fit: Fit }));
+export type PlanAnswer = typeof PlanAnswer.Type;
+
+/** The request with specs only for what its plan changes. It gives the same plan, and fits into a command however much stays as it is. */
+export function withChangedSpecs(request: ApplyRequest, changes: readonly Change[]): ApplyRequest {
+  const changed = new Set(changes.flatMap((change) => (change.after === null ? [] : idOf(change))));
+  return {
+    ...request,
+    objects: request.objects.map((each) => (changed.has(idOf(each)) ? each : { kind: each.kind, name: each.name })),
+  };
+}

@@ -1,0 +1,136 @@
+/** From objects back to files, and to the keys that a plan shows. */
+import { stringify } from "smol-toml";
+import { isTable, type Table } from "../../config/toml/file.ts";
+import { writeBlueprint, type DeclaredApplication } from "../../delivery/blueprint/write.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { parseDocument } from "../../metal/fleet-file/read.ts";
+import { flattenTable, writeTable } from "../../metal/fleet-file/write.ts";
+import { fileKeyOf } from "../../metal/objects/keys.ts";
+import { shortDigest } from "../../workloads/artifact/names.ts";
+import { toSpec, type Pinned } from "../../workloads/file/to-spec.ts";
+import { writeWorkload, type WriteOptions } from "../../workloads/file/write.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { fleetKindOf, inPlanOrder } from "../object/kinds.ts";
+import { objectText, type DeclaredObject } from "../object/object.ts";
+import type { ObjectShown } from "../object/routes.ts";
+import { fleetTables, readFiles, type Pins } from "./read.ts";
+
+export interface Exported {
+  /** Names without a folder. */
+  readonly files: readonly { readonly name: string; readonly text: string }[];
+  /** For each object that its file does not give back as it is: why. The API takes some specs that no file can say. */
+  readonly faults: readonly string[];
+}
+
+/** One file for each workload and application, `fleet.toml` for the machines, and one for each other table. */
+export function exportObjects(objects: readonly ObjectShown[]): Exported {
+  const written = objects
+    .toSorted(inPlanOrder)
+    .map((object) => ({ object, file: fileNameOf(object), text: objectFileText(object) }));
+  const files = Array.from(
+    Map.groupBy(written, ({ file }) => file),
+    ([name, parts]) => ({ name, text: parts.map(({ text }) => text).join("\n") }),
+  );
+  return { files, faults: written.flatMap(({ object, text }) => findLoss(object, text) ?? []) };
+}
+
+const findTable = (kind: string) => Object.entries(fleetTables).find(([, { noun }]) => noun === kind);
+
+function fileNameOf({ kind, name }: DeclaredObject): string {
+  const key = findTable(kind)?.[0];
+  if (key === undefined) return `${kind}-${name}.toml`;
+  return fleetKindOf(kind) === undefined ? `${fileKeyOf(key).replace("_", "-")}.toml` : "fleet.toml";
+}
+
+function objectFileText(object: ObjectShown): string {
+  const nameOf: WriteOptions["nameOf"] = ({ digest, name }) =>
+    object.artifacts.find((each) => each.digest === digest && each.name === name)?.reference ?? digest;
+  const [key, keys] = [findTable(object.kind)?.[0], writeObject(object, { nameOf })];
+  const head =
+    object.stopped === true
+      ? "# It was stopped. Applying this file starts it only if the file differs, or in another cluster.\n"
+      : "";
+  return `${head}${stringify(key === undefined ? { name: object.name, ...keys } : { [fileKeyOf(key)]: { [object.name]: keys } }).trimEnd()}\n`;
+}
+
+/** Its keys as a file has them, without its name. */
+function writeObject({ kind, spec }: DeclaredObject, options: WriteOptions): Table {
+  const table = findTable(kind)?.[1];
+  if (table !== undefined)
+    return writeTable(table.value, "fromSpec" in table ? table.fromSpec(spec) : spec, options.withDefaults === true) as Table;
+  return kind === "workload"
+    ? writeWorkload(spec as WorkloadSpec, options)
+    : writeBlueprint(spec as DeclaredApplication, options);
+}
+
+const nothingAround = { env: {}, isFile: () => false, readText: () => ({ cause: "an export has no other files" }) };
+
+/** Reads the text back. */
+function findLoss(object: ObjectShown, text: string): string | undefined {
+  const document = parseDocument("export.toml", text);
+  const read = "tree" in document ? readFiles([{ ...document, text }], { around: () => nothingAround }) : undefined;
+  const fault = "message" in document ? document : read?.faults[0];
+  if (fault !== undefined) return `the file of ${objectText(object)} is not valid: ${fault.message}`;
+  const unnamed = object.artifacts.find(({ digest, reference }) => reference === digest);
+  if (unnamed !== undefined)
+    return `${objectText(object)} has the artifact ${unnamed.name}, which is no longer stored under that file name`;
+  const artifactOf = (reference: string) => {
+    const { digest = "", name = "" } = object.artifacts.find((each) => each.reference === reference) ?? {};
+    return { digest, name };
+  };
+  const pins: Pins = {
+    spec: ({ file, sources }) => {
+      const pinned = sources.map(({ key, from, text: named }) => [
+        key,
+        from === "registry" ? { reference: named } : artifactOf(named),
+      ]);
+      return toSpec(file, Object.fromEntries(pinned) as Pinned);
+    },
+    policy: ({ policy, model }) => ({ ...policy, model: model === undefined ? null : artifactOf(model.text) }),
+  };
+  const spec = read?.objects[0]?.build(pins);
+  if (isSameJson(spec, object.spec)) return undefined;
+  const keys = spec === undefined ? [] : changedKeys({ ...object, before: object.spec, after: spec }).map(({ key }) => key);
+  return `applying the file of ${objectText(object)} would change ${keys.join(", ") || "it"}`;
+}
+
+export interface ChangedKey {
+  readonly key: string;
+  /** As TOML. Null: the key is not there. */
+  readonly before: string | null;
+  readonly after: string | null;
+}
+
+/** `before` and `after` are specs, or null. Of a new object it gives the keys that do not have their default, and of a removed one none. */
+export function changedKeys(change: { kind: string; name: string; before: unknown; after: unknown }): readonly ChangedKey[] {
+  if (change.after === null) return [];
+  const options: WriteOptions = {
+    nameOf: ({ name, digest }) => `${name} (${shortDigest(digest)})`,
+    withDefaults: change.before !== null,
+  };
+  const flatten = (spec: unknown) => {
+    const keys = spec === null ? {} : writeObject({ ...change, spec }, options);
+    return flattenTable(fleetKindOf(change.kind) === undefined ? withNamedEntries(keys) : keys);
+  };
+  const [was, will] = [flatten(change.before), flatten(change.after)];
+  const all = [...new Set([...will.keys(), ...was.keys()])];
+  return (
+    all
+      .map((key) => ({ key, before: was.get(key) ?? null, after: will.get(key) ?? null }))
+      .filter(({ before, after }) => before !== after)
+      // An empty table or list that gains an entry is told by that entry.
+      .filter(
+        ({ key, before, after }) =>
+          !["{}", "[]"].includes(before ?? after ?? "") || !all.some((each) => each.startsWith(`${key}.`)),
+      )
+  );
+}
+
+/** Turns each list of tables into a table by the entries' names or numbers, so that a change is told by its key, and not as a whole list. */
+function withNamedEntries(value: unknown): unknown {
+  if (isTable(value)) return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, withNamedEntries(inner)]));
+  if (!Array.isArray(value) || value.length === 0 || !value.every(isTable)) return value;
+  return Object.fromEntries(
+    value.map(({ name, ...entry }, at) => [typeof name === "string" ? name : at + 1, withNamedEntries(entry)]),
+  );
+}

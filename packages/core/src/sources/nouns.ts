@@ -1,0 +1,36 @@
+import { decoded } from "../kernel/declared-backup.ts";
+import type { Domain } from "../kernel/domain.ts";
+import { defineNoun, type BackupCodec, type Noun } from "../kernel/noun.ts";
+import type { Registry } from "../kernel/registry.ts";
+import { applyRule } from "./apply/decide.ts";
+import { applyRoutes } from "./apply/routes.ts";
+import { objectRoutes } from "./object/routes.ts";
+import { ownershipRules } from "./ownership/decide.ts";
+import { OwnerRemoved, OwnerSet, Ownership, ownershipEvents } from "./ownership/events.ts";
+import { ownerRoutes } from "./ownership/routes.ts";
+import { evolveOwnership, ownerships, type OwnershipRow } from "./ownership/state.ts";
+
+/** Its noun is made in registry.ts, because an apply needs the commands of all other domains. */
+export const sourcesDomain: Domain = { nouns: [], routes: [objectRoutes, applyRoutes] };
+
+const backup: BackupCodec<OwnershipRow> = {
+  folder: "owners",
+  v: 1,
+  upcast: {},
+  wanted: ({ drift: _drift, ...ownership }) => ownership,
+  observed: ({ drift }) => ({ drift }),
+  row: (wanted, observed) => ({ drift: null, ...(wanted as Ownership), ...(observed as object | undefined) }),
+  restore: (id, _now, wanted) =>
+    wanted === undefined ? [OwnerRemoved.of(id, {})] : decoded(Ownership, wanted, (ownership) => [OwnerSet.of(id, ownership)]),
+};
+
+/** `registry`: the nouns whose commands an apply tries, with all their guards but that of owners. */
+export const ownershipNoun = (registry: Registry): Noun =>
+  defineNoun({
+    ...ownerships,
+    events: ownershipEvents,
+    commands: [applyRule(registry), ...ownershipRules],
+    evolve: evolveOwnership,
+    routes: [ownerRoutes],
+    backup,
+  });

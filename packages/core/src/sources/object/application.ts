@@ -1,0 +1,111 @@
+/** An application as one object. It has no row: it is its services, their deployments under way, and its jobs. */
+import { DeployApplication, RemoveService } from "../../delivery/application/commands.ts";
+import { jobsOf } from "../../delivery/application/jobs.ts";
+import { services, type Service } from "../../delivery/application/state.ts";
+import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
+import { deployments, deploymentsOf } from "../../delivery/deployment/state.ts";
+import { isForward } from "../../delivery/deployment/transitions.ts";
+import { withCheckRoute } from "../../delivery/release/check-route.ts";
+import type { DeclaredJob } from "../../delivery/release/job.ts";
+import { serviceOf, type ServiceRelease } from "../../delivery/release/release.ts";
+import { setRouting } from "../../delivery/routing/change.ts";
+import { routeText } from "../../delivery/routing/spec.ts";
+import { routings } from "../../delivery/routing/state.ts";
+import type { Command } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { isRecord } from "../../kernel/json.ts";
+import type { World } from "../../kernel/world.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import type { ObjectKind } from "./kind.ts";
+
+export const applicationKind: ObjectKind<DeclaredApplication> = {
+  kind: "application",
+  command: DeployApplication.type,
+  tables: [services, deployments, workloads],
+  nameOf: (world, noun, id) =>
+    noun === workloads.name
+      ? world.get(workloads, id)?.row.spec.application
+      : world.get(services, noun === services.name ? id : serviceOf(id))?.row.application,
+  names: (world) => [...new Set(Array.from(world.all(services), ({ row }) => row.application))],
+  namesIn: (world, tenant) => [...new Set(world.by(services, "tenant", tenant).map(({ row }) => row.application))],
+  read: readApplication,
+  tenantOf: ({ tenant }) => tenant,
+  declare: (name, spec, { world, replace, prune }) => [
+    // A spec from outside must not bring options such as `force`, or another `type` or `id`.
+    DeployApplication.unparsed(name, { ...only(spec, ["tenant", "stage", "services", "jobs"]), replace } as never),
+    ...(prune ? removeServices(world, name, spec) : []),
+  ],
+  remove: (world, name) => removeServices(world, name),
+  reserve: reserveRoutes,
+};
+
+const only = (spec: unknown, keys: readonly string[]): object =>
+  Object.fromEntries(Object.entries(isRecord(spec) ? spec : {}).filter(([key]) => keys.includes(key)));
+
+export const liveServices = (world: World, application: string): readonly Service[] =>
+  world.by(services, "application", application).filter(({ row }) => !row.removing);
+
+/** The release that the service heads for. Null after a first deployment that has failed. */
+export const wantedRelease = (world: World, { id, row }: Service): ServiceRelease | null =>
+  deploymentsOf(world, id, "open").find((each) => isForward(each.row.state))?.row.release ?? row.stable;
+
+function readApplication(world: World, name: string): DeclaredApplication | undefined {
+  const rows = liveServices(world, name);
+  const declared = rows.flatMap((service) => {
+    const release = wantedRelease(world, service);
+    if (release === null) return [];
+    const { number: _number, ...content } = release;
+    return { name: service.id, settings: service.row.settings, content: withCheckRoute(content, undefined) };
+  });
+  const row = rows[0]?.row;
+  if (row === undefined || declared.length === 0) return undefined;
+  const [{ tenant, stage }, jobs] = [row, readJobs(world, row)];
+  return {
+    ...(tenant !== null && { tenant }),
+    ...(stage !== null && { stage }),
+    services: declared,
+    ...(jobs.length > 0 && { jobs }),
+  };
+}
+
+/** In the order of the blueprint, in which those with `before` run. */
+function readJobs(world: World, application: Service["row"]): readonly DeclaredJob[] {
+  const jobs = jobsOf(world, application).map(({ id, row }) => ({
+    id,
+    row,
+    position: (row.staged ?? row.released)?.position ?? 0,
+  }));
+  return jobs
+    .toSorted((a, b) => a.position - b.position)
+    .flatMap(({ id, row }) => {
+      if (row.staged?.spec === null) return [];
+      const { application: _application, ...spec } = row.staged?.spec ?? row.spec;
+      return { name: id, spec };
+    });
+}
+
+/** Those that `spec` does not have. It is not parsed yet; if it is wrong, its own command is refused first. */
+function removeServices(world: World, application: string, spec?: unknown): readonly Command[] {
+  const listed = isRecord(spec) && Array.isArray(spec["services"]) ? (spec["services"] as readonly unknown[]) : [];
+  const isListed = (id: string): boolean => listed.some((each) => isRecord(each) && each["name"] === id);
+  return liveServices(world, application).flatMap(({ id }) => (isListed(id) ? [] : RemoveService.of(id, {})));
+}
+
+/** A deployment takes its routes only when it shifts traffic. Until then, two applications of one plan could both be promised the same. */
+function reserveRoutes(world: World, { tenant, services: declared }: DeclaredApplication): readonly DomainEvent[] {
+  return declared.flatMap(({ name, content: { routes, drain, concurrency } }) => {
+    if (routes.length === 0) return [];
+    const held = world.get(routings, name)?.row.routing.routes ?? [];
+    const all = [...new Map([...held, ...routes].map((route) => [routeText(route), route])).values()];
+    const set = setRouting(world, name, {
+      tenant: tenant ?? null,
+      routes: all,
+      sides: [],
+      rules: [],
+      sticky: null,
+      drain,
+      concurrency,
+    });
+    return "rejected" in set ? [] : set.events;
+  });
+}

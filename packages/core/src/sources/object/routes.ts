@@ -1,0 +1,118 @@
+/** Reading objects, for an export. */
+import * as Schema from "effect/Schema";
+import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
+import { reject } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { consistency, Count, named, nextPage } from "../../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { byText } from "../../kernel/sort-steps.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { findArtifacts } from "../../workloads/artifact/find.ts";
+import { tagText } from "../../workloads/artifact/names.ts";
+import { artifacts, tagsFor } from "../../workloads/artifact/state.ts";
+import { artifactsOf } from "../../workloads/spec/artifacts.ts";
+import { jsonBytes } from "../../workloads/spec/rules.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { kindNamed, objectKinds, readVisible } from "./kinds.ts";
+import { idOf, objectText, parseId, type DeclaredObject, type Named } from "./object.ts";
+
+const Text = Schema.String;
+
+const ObjectShown = named(
+  "Object",
+  Schema.Struct({
+    kind: Text,
+    name: Text,
+    spec: Schema.Unknown,
+    /** Those that its spec names, each with the `reference` by which a file names it. */
+    artifacts: Schema.Array(Schema.Struct({ digest: Text, name: Text, reference: Text })),
+    /** Of a workload. No file says that. */
+    stopped: Schema.optionalKey(Schema.Boolean),
+  }),
+);
+export type ObjectShown = typeof ObjectShown.Type;
+
+const [pageMax, pageBytesMax] = [1_000, 4 * 2 ** 20];
+const read = { method: "GET", roles: readers, tenants: "own" } as const;
+
+export const objectRoutes = routeGroup("objects", "All that files declare, in its stored form.", {
+  list: route({
+    ...read,
+    path: "/v1/objects",
+    summary: "The objects of all kinds",
+    description: "Sorted by KIND/NAME. `next` is the `after` of the next page.",
+    query: { ...consistency, after: Schema.optionalKey(Text) },
+    success: named("Objects", Schema.Struct({ index: Count, objects: Schema.Array(ObjectShown), ...nextPage })),
+    read: (world, { query, caller, index }) => ({ index, ...listObjects(world, caller, query.after) }),
+  }),
+  get: route({
+    ...read,
+    path: "/v1/objects/{kind}/{name}",
+    summary: "One object",
+    params: { kind: Text, name: Text },
+    query: consistency,
+    success: ObjectShown,
+    read: (world, { params, caller }) => {
+      const hint =
+        kindNamed(params.kind) === undefined
+          ? `the kinds are ${objectKinds.map(({ kind }) => kind).join(", ")}`
+          : "to get all objects: aether export --to DIR";
+      return showObject(world, caller, params) ?? reject("not_found", `there is no ${objectText(params).slice(0, 200)}`, hint);
+    },
+  }),
+});
+
+export function listObjects(world: World, caller: Identity, after = ""): { objects: readonly ObjectShown[]; next?: string } {
+  const objects: ObjectShown[] = [];
+  let bytes = 0;
+  for (const id of idsAfter(world, tenantOf(caller), after)) {
+    const last = objects.at(-1);
+    if (last !== undefined && (objects.length === pageMax || bytes > pageBytesMax)) return { objects, next: idOf(last) };
+    const shown = showObject(world, caller, parseId(id));
+    if (shown === undefined) continue;
+    objects.push(shown);
+    bytes += jsonBytes(shown);
+  }
+  return { objects };
+}
+
+/** Sorted. A kind's names are read only when the page reaches it, and for a tenant's people only their own. */
+function* idsAfter(world: World, tenant: string | undefined, after: string): Iterable<string> {
+  for (const kind of objectKinds.toSorted((a, b) => byText(`${a.kind}/`, `${b.kind}/`))) {
+    const prefix = `${kind.kind}/`;
+    if (prefix < after && !after.startsWith(prefix)) continue;
+    const names = tenant === undefined ? kind.names(world) : (kind.namesIn?.(world, tenant) ?? []);
+    yield* names.flatMap((name) => (prefix + name > after ? prefix + name : [])).toSorted();
+  }
+}
+
+function showObject(world: World, caller: Identity, { kind, name }: Named): ObjectShown | undefined {
+  const spec = readVisible(world, caller, { kind, name });
+  if (spec === undefined) return undefined;
+  const isStopped = kind === workloads.name && world.get(workloads, name)?.row.wanted === "stopped";
+  const used = artifactsIn({ kind, name, spec }).map((each) => ({ ...each, reference: referenceTo(world, caller, each) }));
+  return { kind, name, spec, artifacts: used, ...(isStopped && { stopped: true }) };
+}
+
+type Artifact = { readonly digest: string; readonly name: string };
+
+/** Of a workload or an application whose spec is valid. */
+export function artifactsIn({ kind, spec }: DeclaredObject): readonly Artifact[] {
+  if (kind === workloads.name) return artifactsOf((spec as WorkloadSpec).template);
+  if (kind !== "application") return [];
+  const { services, jobs = [] } = spec as DeclaredApplication;
+  const specs = [...services.map(({ content }) => content), ...jobs].flatMap((each) => artifactsOf(each.spec.template));
+  return [...specs, ...services.flatMap(({ settings }) => settings.scaling?.model ?? [])];
+}
+
+/** NAME:VERSION, if that gives this content under this file name. Else its digest, which gives another file name. */
+function referenceTo(world: World, caller: Identity, { digest, name }: Artifact): string {
+  const givesIt = (reference: string): boolean => {
+    const found = findArtifacts(world, reference, caller);
+    return !("rejected" in found) && found[0].digest === digest && found[0].tag.file === name;
+  };
+  const tags = tagsFor(caller, world.get(artifacts, digest)?.row).toSorted((a, b) => Number(a.temporary) - Number(b.temporary));
+  return tags.map(tagText).find(givesIt) ?? digest;
+}

@@ -1,0 +1,77 @@
+/**
+ * Holds every command of a person to the owners. It compares objects before and after the command's events, so it needs no list of
+ * commands, and lets pass what no file says: stopping, restarting, scaling, pausing. The cluster's own commands are not looked at.
+ */
+import { DeployApplication, RevertService } from "../../delivery/application/commands.ts";
+import type { DeployPlan } from "../../delivery/application/shapes.ts";
+import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { Command, CommandType, DecideContext, Decision } from "../../kernel/command.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { Noun } from "../../kernel/noun.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
+import { kindNamed, objectKinds } from "../object/kinds.ts";
+import { idOf, type Named } from "../object/object.ts";
+import { decideDrift } from "./decide.ts";
+import { ownerships } from "./state.ts";
+
+/** Going back to what worked must not wait for a review. */
+const urgent = new Set<string>([RevertService.type, RollBackDeployment.type, RevertVm.type]);
+
+const tables = [...new Set(objectKinds.flatMap((kind) => kind.tables))] as unknown as readonly Table[];
+
+export const withOwnerGuard = (registry: Registry, noun: Noun): Noun => ({
+  ...noun,
+  commands: noun.commands.map((type) => (type.roles.includes("operator") ? guarded(registry, type) : type)),
+});
+
+const guarded = (registry: Registry, type: CommandType): CommandType => ({
+  ...type,
+  decide: (world, command, context): Decision => {
+    const decision = type.decide(world, command, context);
+    if ("rejected" in decision || context.actor.role !== "operator" || world.count(ownerships) === 0) return decision;
+    const events = [...decision.events];
+    const announced = announcedObjects(command, decision.answer).flatMap((object) => {
+      const spec = kindNamed(object.kind)?.read(world, object.name);
+      return spec === undefined ? [] : { ...object, spec };
+    });
+    for (const { spec, ...object } of [...announced, ...changedObjects(registry, world, decision.events, context)]) {
+      const drift = decideDrift(world, object, spec, { command: type.type, isUrgent: urgent.has(type.type) });
+      if ("rejected" in drift) return drift;
+      events.push(...drift);
+    }
+    return command["dryRun"] === true ? decision : { ...decision, events };
+  },
+});
+
+/** Changes that the command's events do not show: those of a dry run, and the definition that a machine gets once its disks are reverted. */
+function announcedObjects({ type, id, dryRun, keepDefinition }: Command, answer: unknown): readonly Named[] {
+  if (type === RevertVm.type && keepDefinition !== true) return [{ kind: "workload", name: id.slice(0, id.indexOf(".")) }];
+  if (type !== DeployApplication.type || dryRun !== true) return [];
+  const isChanged = (answer as DeployPlan).services.some(({ action }) => action === "release" || action === "amend");
+  return isChanged ? [{ kind: "application", name: id }] : [];
+}
+
+/** Those that have a row of `ownership`. */
+function changedObjects(registry: Registry, world: World, all: readonly DomainEvent[], context: DecideContext) {
+  const nounOf = ({ type }: DomainEvent): string => registry.nounOf(type)?.name ?? "";
+  const events = all.filter((event) => tables.some(({ name }) => name === nounOf(event)));
+  if (events.length === 0) return [];
+  const draft = new DraftWorld(world, registry, context, tables);
+  draft.apply(events);
+  return objectKinds.flatMap((each) => {
+    const names = events
+      .filter((event) => each.tables.some(({ name }) => name === nounOf(event)))
+      .flatMap((event) =>
+        [world, draft].flatMap((rows) => (each.nameOf ? (each.nameOf(rows, nounOf(event), event.id) ?? []) : event.id)),
+      );
+    return [...new Set(names)].flatMap((name) => {
+      if (world.get(ownerships, idOf({ kind: each.kind, name })) === undefined) return [];
+      const [before, after] = [each.read(world, name), each.read(draft, name)];
+      return isSameJson(before, after) ? [] : { kind: each.kind, name, spec: after ?? before };
+    });
+  });
+}
