@@ -1,5 +1,5 @@
 /** What `bundle build` and `bundle patch` end with: an index is signed, and written with its blobs. */
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { mkdir, mkdtemp, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { bundleNamespace, encodeRoleIndex, parseRoleIndex } from "@aether/core/internal/bundles/format/parse-index";
@@ -13,6 +13,7 @@ import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { homePath } from "../../base/terminal/text-file.ts";
 import { signWithKey } from "../../identity/signing/ssh-keygen.ts";
 import { cacheFolder } from "../../base/tools/cache.ts";
 
@@ -61,10 +62,14 @@ export const formatSaved = ({ file, id, sequence, bytes, signatures }: Saved): s
   `${file}: ${bytesText(bytes)}, sequence ${sequence}, id ${id.slice(7, 19)}, ` +
   (signatures > 0 ? "signed" : `not signed; next: aether bundle sign ${shellWord(file)} --key KEY`);
 
-/** One after the other, since each may ask for a passphrase. */
+/** Refuses a missing key at once, since a build can take an hour. Signs with one after the other, since each may ask for a passphrase. */
 export function signerWith(keys: readonly string[], shell: Pick<Shell, "env" | "err">) {
   if (keys.length > signatureLimits.signatures)
     throw usage(`a role bundle holds at most ${signatureLimits.signatures} signatures`, "name fewer keys");
+  // For a key in ssh-agent, ssh-keygen needs only KEY.pub.
+  const missing = keys.find((key) => !existsSync(homePath(key)) && !existsSync(homePath(`${key}.pub`)));
+  if (missing !== undefined)
+    throw new Failure(exit.notFound, `there is no key ${printable(missing)}`, "to make one: ssh-keygen -t ed25519 -f KEY");
   return async (indexBytes: Uint8Array): Promise<readonly string[]> => {
     const signatures: string[] = [];
     for (const key of new Set(keys))

@@ -1,4 +1,7 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { openBundle } from "@aether/node/internal/host/role-bundle/open";
 import type { BundleSource } from "@aether/node/internal/host/role-bundle/source";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
@@ -16,7 +19,11 @@ export async function withBundle<A>(path: string, use: (source: BundleSource) =>
     if (source === undefined && errnoOf(error) === "ENOENT")
       throw new Failure(exit.notFound, `there is no file ${printable(path)}`, "name a file ROLE-VERSION.role");
     if (!(error instanceof BadBundle)) throw error;
-    throw new Failure(exit.rejected, printable(error.message), "copy or build it again");
+    const isDepot = existsSync(join(homePath(path), "bundles"));
+    const hint = isDepot
+      ? `to list them: ls -d ${printable(shellWord(join(homePath(path), "bundles")))}/*/*`
+      : "copy or build it again";
+    throw new Failure(exit.rejected, printable(error.message), hint);
   } finally {
     await source?.close();
   }

@@ -79,6 +79,11 @@ describe("a build", () => {
     ]);
   });
 
+  it.each(["", " --dry-run"])("refuses a missing key before it begins%s", async (flag) => {
+    const { code, err } = await new Workshop(site).aether(`bundle build --spec ./gnb.yaml --to ./ --key ./ada${flag}`);
+    expect([code, err]).toEqual([3, expect.stringMatching(/^error: there is no key .*ada\nhint: to make one: ssh-keygen /)]);
+  });
+
   it("warns when it replaces a bundle of the same version with other content", async () => {
     const [shop, warnings] = [new Workshop(site), [] as string[]];
     const build = () =>
@@ -178,9 +183,10 @@ describe("a built bundle", () => {
   it.each([
     ["./gnb.yaml", 4, "is not a role bundle"],
     ["./site", 4, "has no index.json"],
+    ["./stick", 4, "to list them: ls -d "],
     ["./nothing", 3, "there is no file"],
   ])("is not mistaken for %s", async (path, code, why) => {
-    expect(await new Workshop(site).aether(`bundle inspect ${path}`)).toMatchObject({
+    expect(await new Workshop({ ...site, "stick/bundles/gnb/1/index.json": "" }).aether(`bundle inspect ${path}`)).toMatchObject({
       code,
       err: expect.stringContaining(why) as string,
     });

@@ -15,6 +15,7 @@ export const run: Run = async (call, shell) => {
   const [isLocked, isUpdate] = [call.switched("locked"), call.switched("update")];
   if (isLocked && isUpdate) throw usage("--locked keeps the lock, and --update replaces it", "give one of the two");
   const roles = await readSpecFiles(call.text("spec") ?? "");
+  const sign = signerWith(call.texts("key"), shell);
   if (call.switched("dry-run")) {
     const lines = roles.map(
       ({ name, spec, sequence, target: { os, architecture } }) =>
@@ -24,7 +25,7 @@ export const run: Run = async (call, shell) => {
     printResult(call, shell, { roles: listed }, lines.join("\n"));
     return exit.done;
   }
-  const [cache, progress, sign] = [bundleCache(shell.env), follow(shell), signerWith(call.texts("key"), shell)];
+  const [cache, progress] = [bundleCache(shell.env), follow(shell)];
   const bundles = await untilInterrupted(shell, async () => {
     progress.say("packing the launcher");
     return buildRoles(roles, {

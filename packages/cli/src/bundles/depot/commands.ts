@@ -59,7 +59,7 @@ export const depotCommands: readonly CommandSpec[] = [
     about: "The folder may hold other bundles. Blobs that it has are not fetched again.",
     examples: [{ line: "aether bundle export gnb --to /media/stick/depot", about: "" }],
     args: [bundle],
-    flags: [file("to", "FOLDER", "a depot's folder; it is made if it is missing")],
+    flags: [{ ...file("to", "FOLDER", "a depot's folder; it is made if it is missing"), required: true }],
     outputs: tableAndJson,
     load: () => import("./export.ts"),
   },

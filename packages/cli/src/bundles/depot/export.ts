@@ -3,7 +3,7 @@ import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
 import { writeToFolder } from "@aether/node/internal/host/role-bundle/write";
 import type { Run } from "../../base/terminal/command.ts";
-import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -12,8 +12,7 @@ import { withDepot } from "./with-depot.ts";
 
 /** `aether bundle export BUNDLE --to FOLDER`. */
 export const run: Run = (call, shell) => {
-  const depot = call.text("to");
-  if (depot === undefined) throw usage("--to is missing", "name a folder: aether bundle export ROLE --to FOLDER");
+  const depot = call.text("to") ?? "";
   return withDepot(call, shell, async (connection) => {
     const source = await openDepotBundle(connection, call.arg("bundle"));
     const path = await writeToFolder(depot, source).catch((error: unknown) => {
