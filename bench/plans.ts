@@ -2,10 +2,11 @@
  * `npm run bench -- plans`, after `npm run build`: the wall time of `aether diff` for 1,000 objects in 901 files, from the start of the
  * command to its end, on a local cluster of one member with its agent. The goal is 2 s. Medians of five rounds.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "../packages/cli/src/testing/operator.ts";
 import { commitLine, machineLine } from "./machine.ts";
+import { cpuMsOf } from "./process-costs.ts";
 import { median } from "./statistics.ts";
 
 const rounds = 5;
@@ -37,10 +38,27 @@ async function timed(code: number, ...words: string[]): Promise<number> {
   return Math.round(performance.now() - began);
 }
 
+/** The CPU time of the commands that have ended, and of the member. On a busy computer their sum says more than the wall time. */
+function cpuMs(): number {
+  const [user = 0, system = 0] = readFileSync("/proc/self/stat", "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ")
+    .slice(13, 15)
+    .map(Number);
+  const pids = operator.instances().flatMap((instance) => instance.process?.pid ?? []);
+  return 10 * (user + system) + pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0);
+}
+
 async function measure(what: string, code: number): Promise<void> {
-  const times: number[] = [];
-  for (let round = 0; round < rounds; round++) times.push(await timed(code, "diff", folder, "--owner", "bench", "--prune"));
-  console.log(`${what}: ${median(times)} ms (${Math.min(...times)} to ${Math.max(...times)})`);
+  const [times, costs]: [number[], number[]] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    const before = cpuMs();
+    times.push(await timed(code, "diff", folder, "--owner", "bench", "--prune"));
+    costs.push(Math.round(cpuMs() - before));
+  }
+  console.log(
+    `${what}: ${median(times)} ms (${Math.min(...times)} to ${Math.max(...times)}); CPU of command and member ${median(costs)} ms`,
+  );
 }
 
 try {
