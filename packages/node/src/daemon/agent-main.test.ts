@@ -3,9 +3,11 @@ import { build } from "esbuild";
 import { expect, it } from "vitest";
 
 it("an agent loads neither Effect nor LevelDB, the library for certificates only to join, and those for archives only to unpack one", async () => {
+  // Processes and containers both unpack, from folders of different depth.
+  const lazily = ["@peculiar/x509", "../archive/unpack.ts", "../../archive/unpack.ts"];
   const { metafile } = await build({
     entryPoints: [join(import.meta.dirname, "agent-main.ts")],
-    external: ["@peculiar/x509", "reflect-metadata", "../archive/unpack.ts"],
+    external: [...lazily, "reflect-metadata"],
     bundle: true,
     platform: "node",
     format: "esm",
@@ -15,6 +17,5 @@ it("an agent loads neither Effect nor LevelDB, the library for certificates only
   const libraries = Object.keys(metafile.inputs).flatMap((path) => /node_modules\/([^/]+)/.exec(path)?.[1] ?? []);
   expect([...new Set(libraries)]).toEqual(["ws"]);
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
-  for (const lazy of ["@peculiar/x509", "../archive/unpack.ts"])
-    expect(imports.filter(({ path }) => path === lazy)).toMatchObject([{ kind: "dynamic-import" }]);
+  for (const lazy of lazily) expect(imports.filter(({ path }) => path === lazy)).toMatchObject([{ kind: "dynamic-import" }]);
 });
