@@ -46,7 +46,7 @@ export async function connectContext(context: Context): Promise<Connection> {
   const credentials = await readCredentials(context);
   const opened: Api[] = [];
   const open = (endpoints: readonly string[]): Api => {
-    const api = openHttpsApi(endpoints, credentials);
+    const api = openHttpsApi(endpoints, credentials, context.endpoints.length === 1);
     opened.push(api);
     return api;
   };

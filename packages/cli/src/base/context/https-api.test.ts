@@ -66,3 +66,21 @@ it("waits for a write until the member's deadline has passed, and so learns the 
   onTestFinished(() => void vi.useRealTimers());
   await expect(api.call("POST", "/")).rejects.toMatchObject({ reason: "deadline", message: "not now" });
 });
+
+it.each([
+  [true, '{"asked":1}'],
+  [false, "no connection within 2000 ms"],
+])("waits for a slow handshake only if there is no other member (%s)", async (isOnlyMember, outcome) => {
+  const server = createServer(serverTls(await material("member")), (_, res) => res.end('{"asked":1}'));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  server.prependListener("connection", () => void vi.advanceTimersByTime(9_000));
+  const credentials = { ...(await material("operator")), clusterId };
+  const api = openHttpsApi([`127.0.0.1:${(server.address() as AddressInfo).port}`], credentials, isOnlyMember);
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    api.close();
+    server.close();
+  });
+  expect(await api.call("GET", "/").then(JSON.stringify, String)).toContain(outcome);
+});

@@ -38,13 +38,17 @@ const isOfOtherCa = (message: string): boolean => /\b(?:SELF_SIGNED_CERT_IN_CHAI
 const otherCaHint =
   "the members have another CA than this context, as after a rotation of the cluster secret: ask an operator for a new access file";
 
-/** Asks the endpoints in order until one answers; the one that did is asked first the next time. */
-export function openHttpsApi(endpoints: readonly string[], credentials: Credentials): Api {
+/**
+ * Asks the endpoints in order until one answers; the one that did is asked first the next time. `isOnlyMember`: there is nobody else to ask,
+ * so a busy member or a slow line gets as long for the handshake as for an answer.
+ */
+export function openHttpsApi(endpoints: readonly string[], credentials: Credentials, isOnlyMember = false): Api {
   if (endpoints.length === 0) throw new Failure(exit.failed, "the context names no endpoint", "give one: --endpoint HOST:PORT");
   // Each call awaits this before it returns, so that CAs which its answer announced are taken over before the command ends.
   let followingCas: Promise<void> | undefined;
   const client = openHttpClient({
     endpoints,
+    connectMs: isOnlyMember ? timeoutMsDefault : undefined,
     tls: clientTls(credentials, { clusterId: credentials.clusterId }),
     onHeaders: ({ [authoritiesHeader]: announced }, endpoint) => {
       if (typeof announced === "string") followingCas = credentials.follow?.(announced, endpoint);

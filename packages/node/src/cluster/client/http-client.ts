@@ -21,6 +21,8 @@ export interface HttpClientOptions {
   readonly tls: ClientTlsOptions;
   /** For one member's answer, from when the request has a connection of its own. Default 10 s. */
   readonly timeoutMs?: number;
+  /** For a new connection with its handshake, before the next member is asked. Default 2 s. */
+  readonly connectMs?: number | undefined;
   /** Told of every answer, also of a refusal or a feed. Must not throw. */
   readonly onHeaders?: (headers: IncomingHttpHeaders, endpoint: string) => void;
 }
@@ -64,7 +66,7 @@ export interface HttpClient {
   close(): void;
 }
 
-const connectMs = 2_000;
+const connectMsDefault = 2_000;
 /** A member gives up on a write after this time. A client waits longer, so that the answer arrives and names the cause. */
 export const writeDeadlineMs = 10_000;
 const answerMs = (method: string): number => (method === "GET" ? 10_000 : writeDeadlineMs + 2_000);
@@ -85,8 +87,9 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
     const failures: string[] = [];
     let refused = false;
     let declined: Refused | null = null;
+    const limits = { timeoutMs: call.timeoutMs ?? o.timeoutMs ?? answerMs(method), connectMs: o.connectMs ?? connectMsDefault };
     for (const endpoint of order) {
-      const attempt = await ask(through, endpoint, method, path, call, call.timeoutMs ?? o.timeoutMs ?? answerMs(method));
+      const attempt = await ask(through, endpoint, method, path, { ...call, ...limits });
       if (attempt.a === "answer") {
         const reached = { message: attempt.message, endpoint };
         o.onHeaders?.(attempt.message.headers, endpoint);
@@ -148,6 +151,10 @@ interface Reached {
   readonly message: IncomingMessage;
   readonly endpoint: string;
 }
+interface Limits {
+  readonly timeoutMs: number;
+  readonly connectMs: number;
+}
 type Refused = Extract<HttpAnswer, { ok: false }>;
 type Attempt =
   | { readonly a: "answer"; readonly message: IncomingMessage }
@@ -163,7 +170,8 @@ function encodeBody(body: unknown): Uint8Array | null {
 }
 
 /** Sends the request to one member, and resolves when the head of its answer has come or the attempt has failed. */
-function ask(agent: Agent, endpoint: string, method: string, path: string, call: HttpCall, timeoutMs: number): Promise<Attempt> {
+function ask(agent: Agent, endpoint: string, method: string, path: string, call: HttpCall & Limits): Promise<Attempt> {
+  const { timeoutMs, connectMs } = call;
   const place = parseAddress(endpoint);
   if (place === null) throw new RangeError(`not "host:port": ${endpoint}`);
   const body = encodeBody(call.body);
