@@ -46,6 +46,11 @@ export const longSuites: readonly Suite[] = [
     cost: "alone",
     image: "debian",
     process: ["packages/cli/src/bundles/guests.process.test.ts"],
-    covers: [...domains("bundles"), "packages/node/src/host/role-bundle", "packages/cli/src/cluster/claim"],
+    covers: [
+      ...domains("bundles"),
+      "packages/node/src/host/role-bundle",
+      "packages/cli/src/cluster/claim",
+      "docs/start/three-hosts-offline.md",
+    ],
   },
 ];

@@ -1,6 +1,6 @@
 #!/bin/bash
 # debian-guest.sh FOLDER: makes FOLDER/{kernel,initrd,disk}: Debian 12 as its installer leaves it with "SSH server" alone, from this computer's mirror.
-# It has no sudo, no Node.js and no package lists. Only the shell on a virtio port is the test's.
+# Its user admin has sudo. It has no Node.js and no package lists. Only the shell on a virtio port is the test's.
 set -euo pipefail
 umask 022
 PATH=$PATH:/usr/sbin:/sbin
@@ -10,7 +10,7 @@ mkdir -p "$1.new"/boot/{bin,dev,mnt}
 cd "$1.new"
 mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -m1 '/debian/\?$')
 unshare --mount mmdebstrap --quiet --mode=root --variant=minbase --aptopt='Acquire::Retries "3"' \
-  --include=systemd,systemd-sysv,dbus,udev,kmod,procps,iproute2,openssh-server \
+  --include=systemd,systemd-sysv,dbus,udev,kmod,procps,iproute2,openssh-server,sudo \
   --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' bookworm root "$mirror"
 rm -f root/etc/dpkg/dpkg.cfg.d/99mmdebstrap root/etc/apt/apt.conf.d/99mmdebstrap root/etc/ssh/ssh_host_*
 
@@ -20,6 +20,8 @@ dpkg-deb --fsys-tarfile linux-image*.deb | tar -xp -C root --keep-directory-syml
 mv root/boot/vmlinuz-* kernel
 chroot root depmod "$(ls root/lib/modules)"
 
+chroot root useradd --create-home --shell /bin/bash admin
+echo 'admin ALL=(ALL) NOPASSWD: ALL' | install -m 440 /dev/stdin root/etc/sudoers.d/admin
 : >root/etc/resolv.conf
 : >root/etc/machine-id
 rm root/etc/hostname

@@ -50,7 +50,7 @@ export class DebianGuest implements TestHost {
     [this.#lab, this.#image, this.name, this.address] = [lab, image, name, address];
   }
 
-  /** Resolves when root can log in with the lab's key. Call {@link writeStick} first. */
+  /** Resolves when admin can log in with the lab's key. Call {@link writeStick} first. */
   static async boot(lab: HostsLab, name: string, last: number): Promise<DebianGuest> {
     const guest = new DebianGuest(lab, await debianGuestImage(), name, `192.0.2.${last}`);
     await lab.sh(`qemu-img create -q -f qcow2 -F raw -b ${quoted(join(guest.#image, "disk"))} ${name}.disk`);
@@ -58,7 +58,7 @@ export class DebianGuest implements TestHost {
     const { code, out } = await guest.run(`echo ${name} >/etc/hostname; hostname ${name}; echo '127.0.1.1 ${name}' >>/etc/hosts
 printf '[Match]\\nType=ether\\nName=e*\\n[Network]\\nAddress=${guest.address}/24\\nLinkLocalAddressing=no\\n' >/etc/systemd/network/lan.network
 systemctl enable --quiet --now systemd-networkd
-mkdir -p /root/.ssh /media/stick; echo ${quoted(readFileSync(join(lab.folder, "key.pub"), "utf8"))} >/root/.ssh/authorized_keys
+mkdir -p ~admin/.ssh /media/stick; echo ${quoted(readFileSync(join(lab.folder, "key.pub"), "utf8"))} >~admin/.ssh/authorized_keys
 echo '/dev/vdb /media/stick ext4 ro 0 0' >>/etc/fstab; mount /media/stick 2>/dev/null
 ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
 systemctl reset-failed ssh; systemctl restart ssh; sync; cat /etc/ssh/ssh_host_ed25519_key.pub`);
@@ -99,10 +99,10 @@ for _ in $(seq 1000); do ip -n switch link show dev ${this.name} >/dev/null 2>&1
 
   /** One at a time, and not through ssh, which a role may change. */
   async run(script: string): Promise<Ran> {
-    this.#shell?.socket.write(`timeout ${scriptSecondsMax} sh -ec ${quoted(script)} </dev/null >/run/said 2>&1
-echo $? $(base64 -w0 /run/said; rm /run/said)\n`);
-    const [code, said = ""] = (await this.#readLine()).split(" ");
-    return { code: Number(code), out: Buffer.from(said, "base64").toString() };
+    this.#shell?.socket.write(`timeout ${scriptSecondsMax} sh -ec ${quoted(script)} </dev/null >/run/output 2>&1
+echo $? $(base64 -w0 /run/output; rm /run/output)\n`);
+    const [code, output = ""] = (await this.#readLine()).split(" ");
+    return { code: Number(code), out: Buffer.from(output, "base64").toString() };
   }
 
   async #readLine(): Promise<string> {

@@ -17,15 +17,15 @@ export class Site {
   readonly specs: string;
   /** Outside of the lab. */
   readonly #builder = new Operator("none", "");
+  readonly #key = join(this.#builder.folder, "release");
 
   constructor(lab: HostsLab) {
     this.lab = lab;
     this.operator = operatorIn(lab, "none", 1, []);
     [this.stick, this.specs] = [join(this.#builder.folder, "stick"), join(this.#builder.folder, "specs")];
     for (const folder of [this.stick, this.specs]) mkdirSync(folder);
-    for (const key of ["release", "stranger"])
-      execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", this.#key(key)]);
-    writeFileSync(join(this.stick, "allowed_signers"), `release ${readFileSync(`${this.#key("release")}.pub`, "utf8")}`);
+    execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", this.#key]);
+    writeFileSync(join(this.stick, "allowed_signers"), `release ${readFileSync(`${this.#key}.pub`, "utf8")}`);
     this.operator.runMs = this.#builder.runMs = 3_000_000;
     this.#builder.env["XDG_CACHE_HOME"] = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
     for (const name of ["http_proxy", "https_proxy", "no_proxy"]) this.#builder.env[name] = process.env[name] ?? "";
@@ -39,18 +39,9 @@ export class Site {
   }
 
   /** Writes ROLE-SEQUENCE.role to the stick, and so for the roles of its depot. */
-  async build(role: string, key: "release" | "stranger" = "release"): Promise<void> {
+  async build(role: string): Promise<void> {
     const spec = join(this.specs, `${role}.yaml`);
-    const { code, stderr } = await this.#builder.run(
-      "bundle",
-      "build",
-      "--spec",
-      spec,
-      "--key",
-      this.#key(key),
-      "--to",
-      this.stick,
-    );
+    const { code, stderr } = await this.#builder.run("bundle", "build", "--spec", spec, "--key", this.#key, "--to", this.stick);
     assert.equal(code, 0, stderr);
   }
 
@@ -64,6 +55,4 @@ export class Site {
   async close(): Promise<void> {
     await Promise.all([this.lab.close(), this.operator.dispose(), this.#builder.dispose()]);
   }
-
-  #key = (name: string): string => join(this.#builder.folder, name);
 }

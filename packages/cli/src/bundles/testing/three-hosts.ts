@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { waitFor } from "../../base/terminal/wait.ts";
 import type { DebianGuest } from "./debian-guest.ts";
-import type { Site } from "./site.ts";
-import { killAtEachStep, listOpenPorts, on, unpackLauncher } from "./test-host.ts";
+import { killAtEachStep, listOpenPorts, on } from "./test-host.ts";
+import { asAdmin, blockWith, type Computers } from "./tutorial.ts";
 
 export interface ThreeHosts {
-  readonly site: Site;
+  readonly computers: Computers;
   readonly mgmt: DebianGuest;
   /** It is pushed the role gnb. */
   readonly radio: DebianGuest;
@@ -20,18 +20,18 @@ export interface ThreeHosts {
 }
 
 const [stick, signers] = ["/media/stick", "/media/stick/allowed_signers"];
-const slowly = { withinMs: 1_200_000, everyMs: 3_000 };
+const slowly = { withinMs: 1_200_000, everyMs: 5_000 };
 
-const listChangedKinds = (events: string): readonly string[] => {
-  const { steps } = JSON.parse(events.trim().split("\n").at(-1) ?? "") as { steps: readonly { kind: string }[] };
-  return [...new Set(steps.map(({ kind }) => kind))];
-};
+/** An emulated host is slower than the commands expect by default. */
+const patiently = "--timeout 20m";
+
+const listKinds = (steps: string): readonly string[] => [...new Set(steps.match(/(?<=^ {2})\w+(?=: )/gm))];
 
 /** `version` is in each value of the role. */
-async function confirmGnb({ site, radio, image }: ThreeHosts, version: number): Promise<void> {
-  const said = await on(
+async function confirmGnb({ computers, radio, image }: ThreeHosts, version: number): Promise<void> {
+  const output = await on(
     radio,
-    `dpkg-query -W -f '\${Status}\\n' sudo docker.io hello; dpkg --audit; dpkg --verify sudo hello
+    `dpkg-query -W -f '\${Status}\\n' docker.io hello; dpkg --audit; dpkg --verify hello
 /usr/sbin/sshd -T -C user=field,host=h,addr=192.0.2.1 | grep '^clientaliveinterval'
 cat /proc/sys/net/core/rmem_max
 readlink /dev/radio${version}
@@ -48,8 +48,8 @@ cat /run/gnb.started`,
     `[gnb=${version}]`,
     `band ${version}`,
   ];
-  assert.deepEqual(said.trim().split("\n"), [installed, installed, installed, ...expected]);
-  assert.equal(await site.lab.sh(`ssh -F ssh_config field@${radio.address} sudo -n id -un`), "root\n");
+  assert.deepEqual(output.trim().split("\n"), [installed, installed, ...expected]);
+  assert.equal(await computers.onLaptop(`ssh field@${radio.address} sudo -n id -un`), "root\n");
 }
 
 async function confirmCore({ core }: ThreeHosts): Promise<void> {
@@ -63,47 +63,53 @@ systemctl show -p MainPID -p InvocationID docker ssh gnb aether-agent aetherd ae
 
 export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>>> = {
   async "the management bundle is installed from the stick, and only its claim answers"({ mgmt }) {
-    assert.equal(await on(mgmt, "ip route show default; command -v sudo node aether || true"), "");
-    await on(mgmt, unpackLauncher(`${stick}/management-1.role`, signers));
-    await on(mgmt, `/root/aether/bin/aetherd bundle install ${stick}/management-1.role --signers ${signers}`);
+    assert.equal(await on(mgmt, "ip route show default; command -v node || command -v aether || true"), "");
+    await asAdmin(mgmt, blockWith("ssh-keygen -Y verify"));
+    const output = await asAdmin(mgmt, blockWith("aetherd bundle install"));
+    assert.match(output, /steps to do; nothing was changed\n[^]*the host is now as the bundle says/);
     assert.deepEqual(await listOpenPorts(mgmt), ["22", "7400"]);
   },
 
-  async "the code on its console lets the operator in, who finds the other roles"({ site, mgmt }) {
+  async "the code on its console lets the operator in, who finds the other roles"({ computers, mgmt }) {
     // The last one before a prompt is the login's banner, and not only the line that scrolls away.
     const code = await waitFor({ ...slowly, what: "the login prompt has a code" }, async () => {
       const found = /Debian GNU\/Linux[^\n]*\s+Aether:[^]*?code: (\S+)[^]*?login:/.exec(mgmt.console)?.[1];
       return found === undefined ? { waiting: mgmt.console.slice(-500) } : { ready: found };
     });
-    await site.aether(`cluster claim ${mgmt.address} --code ${code} --timeout 20m`);
-    assert.match(await site.aether("bundle list"), /^core .*\ngnb /m);
+    const [claim = "", list = ""] = blockWith("aether cluster claim").split("\n");
+    await computers.onLaptop(`${claim} --code ${code} ${patiently}`);
+    await waitFor({ ...slowly, what: "the claim's service has done its work" }, async () => {
+      const { out } = await mgmt.run("systemctl is-enabled aether-claim");
+      return out === "disabled\n" ? { ready: null } : { waiting: out };
+    });
+    assert.match(await computers.onLaptop(list), /^core .*\ngnb /m);
   },
 
   async "a changed byte and a wrong key are refused, and leave a bare host bare"({ radio }) {
-    const install = (file: string) => on(radio, `/root/aether/bin/aetherd bundle install ${file} --signers ${signers}`, 4);
-    await on(radio, unpackLauncher(`${stick}/gnb-1.role`, signers));
+    const install = (file: string) => asAdmin(radio, `sudo aether/bin/aetherd bundle install ${file} --signers ${signers}`, 4);
+    await asAdmin(radio, blockWith("ssh-keygen -Y verify"));
     const before = await on(radio, "find /etc /usr/local /var/lib/dpkg -type f -printf '%p %T@\\n' | sort | md5sum");
-    assert.match(await install(`${stick}/gnb-3.role`), /no valid signature/);
-    assert.match(await install(`${stick}/gnb-1-changed.role`), /is damaged/);
+    assert.match(await install(`${stick}/gnb-3.0.0.role`), /no valid signature/);
+    assert.match(await install(`${stick}/gnb-changed.role`), /is damaged/);
     assert.equal(await on(radio, "find /etc /usr/local /var/lib/dpkg -type f -printf '%p %T@\\n' | sort | md5sum"), before);
-    await on(radio, "rm -rf /root/aether /var/lib/aether-bundle");
+    await on(radio, "rm -r ~admin/aether /var/lib/aether-bundle");
   },
 
   async "a second guest is pushed its role"(hosts) {
-    const { site, radio } = hosts;
-    assert.match(
-      await site.aether(`node bootstrap root@${radio.address} --role gnb --timeout 20m`),
-      /node radio is on duty, with gnb 1/,
-    );
+    const { computers, image } = hosts;
+    const output = await computers.onLaptop(`${blockWith("aether node bootstrap")} ${patiently}`);
+    assert.match(output, /node radio is on duty, with gnb 1\.0\.0/);
+    assert.match(await computers.onLaptop(blockWith("docker run").replace(/docker\.io\S+/, image)), /^hello$/m);
     await confirmGnb(hosts, 1);
   },
 
   async "a third guest pulls its own"(hosts) {
-    const { site, mgmt, core } = hosts;
-    const { stdout: token } = await site.operator.run("agent", "token", "create", "--role-bundle", "core", "--quiet");
-    await on(core, `${unpackLauncher(`${stick}/management-1.role`, signers)} -C /opt`);
-    await on(core, `/opt/aether/bin/aether agent join ${mgmt.address}:8400 --timeout 20m --token ${token}`);
-    assert.match(await site.aether("bundle status core --watch"), /^ +fetch [^]*^ +helm /m);
+    const { computers, core } = hosts;
+    const token = /--token (\S+)/.exec(await computers.onLaptop(blockWith("aether agent token create")))?.[1];
+    await asAdmin(core, blockWith("ssh-keygen -Y verify"));
+    await asAdmin(core, blockWith("aether agent join").replace("TOKEN", `${token} ${patiently}`));
+    const output = await computers.onLaptop(blockWith("aether bundle status"));
+    assert.match(output, /^ +fetch [^]*^ +helm [^]*^core +core +installed +1\.0\.0 +0 /m);
     await confirmCore(hosts);
   },
 
@@ -116,7 +122,7 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
     await Promise.all(
       roles.map(async ([host, role]) => {
         const before = await on(host, fingerprint);
-        assert.match(await on(host, `aetherd bundle install ${stick}/${role}-1.role -o json`), /"outcome":"unchanged"/);
+        assert.match(await on(host, `aetherd bundle install ${stick}/${role}-1.0.0.role -o json`), /"outcome":"unchanged"/);
         assert.equal(await on(host, fingerprint), before);
       }),
     );
@@ -124,13 +130,14 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
 
   async "each kind of drift is found and repaired"(hosts) {
     const { radio, core, image } = hosts;
+    const [breakIt = "", check = "", repair = "", checkAgain = ""] = blockWith("aetherd bundle repair").split("\n");
     const onRadio = {
       debs: "echo >>/usr/bin/hello",
-      service_account: "usermod --shell /usr/sbin/nologin field",
+      service_account: "usermod --shell /bin/sh radio1",
       ssh: "sed -i 's/ClientAliveInterval .*/ClientAliveInterval 9/' /etc/ssh/sshd_config.d/*aether*",
       sudoers: "rm /etc/sudoers.d/*aether*",
       udev: "rm /etc/udev/rules.d/70-radio.rules /dev/radio1",
-      os_tuning: "sysctl -q net.core.rmem_max=100000",
+      os_tuning: breakIt,
       docker: "echo {} >/etc/docker/daemon.json",
       images: `docker rmi ${image}`,
       files: "echo band 0 >/etc/gnb.conf; systemctl restart gnb",
@@ -144,33 +151,35 @@ export const steps: Readonly<Record<string, (hosts: ThreeHosts) => Promise<void>
     await Promise.all(
       drifts.map(async ([host, changes]) => {
         await on(host, Object.values(changes).join("\n"));
-        assert.deepEqual(listChangedKinds(await on(host, "aetherd bundle check -o json", 1)), Object.keys(changes));
-        await on(host, "aetherd bundle repair");
+        assert.deepEqual(listKinds(await asAdmin(host, check, 1)), Object.keys(changes));
+        await asAdmin(host, `${repair}\n${checkAgain}`);
       }),
     );
     await confirmGnb(hosts, 1);
     await confirmCore(hosts);
+    // No later step needs it, and an idle guest takes CPU time too.
+    await core.powerOff();
   },
 
   async "an upgrade resumes after a kill at each step"(hosts) {
-    const kinds = await killAtEachStep(hosts.radio, `aetherd bundle upgrade ${stick}/gnb-2.role`);
+    const kinds = await killAtEachStep(hosts.radio, `aetherd bundle upgrade ${stick}/gnb-2.0.0.role`);
     assert.deepEqual([...new Set(kinds)], ["debs", "service_account", "ssh", "sudoers", "udev", "os_tuning", "docker", "files"]);
     await confirmGnb(hosts, 2);
   },
 
   async "an older sequence is refused"({ radio }) {
-    assert.match(await on(radio, `aetherd bundle install ${stick}/gnb-1.role`, 4), /is older than/);
+    assert.match(await on(radio, `aetherd bundle install ${stick}/gnb-1.0.0.role`, 4), /is older than/);
   },
 
   async "after a power cut the host is its role again, and a node"(hosts) {
-    const { site, radio } = hosts;
+    const { computers, radio } = hosts;
     await radio.powerOff();
     await radio.powerOn();
     await on(radio, "systemctl is-system-running --wait");
     await confirmGnb(hosts, 2);
     await waitFor({ ...slowly, what: "radio reports its new role" }, async () => {
-      const said = await site.aether("bundle status");
-      return /^radio +gnb +installed +2 +0 /m.test(said) ? { ready: null } : { waiting: said };
+      const output = await computers.onLaptop("aether bundle status");
+      return /^radio +gnb +installed +2\.0\.0 +0 /m.test(output) ? { ready: null } : { waiting: output };
     });
   },
 };

@@ -1,9 +1,10 @@
-/** The roles of three-hosts.ts. Each version of gnb differs in every component that has a value of its own. */
-import { closeSync, copyFileSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
+/** The tutorial's roles, and more. Each version of gnb differs in every component that has a value of its own. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { parse } from "yaml";
 import { buildExampleImage, pushArchive, startRegistry } from "@aether/node/internal/testing/image-registry";
-import { helmRelease, serveFiles } from "../gather/testing/services.ts";
-import type { Site } from "./site.ts";
+import { helmRelease, serveFiles, writeFiles } from "../gather/testing/services.ts";
+import { blockWith, type Computers } from "./tutorial.ts";
 
 const unit = `[Service]
 Type=oneshot
@@ -14,6 +15,7 @@ WantedBy=multi-user.target
 `;
 
 const gnb = (version: number, image: string, key: string) => ({
+  bundle_version: `${version}.0.0`,
   debs: ["hello", ...(version > 1 ? ["tree"] : [])],
   service_account: [{ name: "field", login: true }, `radio${version}`],
   ssh: { users: { field: { authorized_keys: [key] } }, drop_ins: { alive: `ClientAliveInterval ${100 + version}\n` } },
@@ -27,18 +29,18 @@ const gnb = (version: number, image: string, key: string) => ({
     { path: "/etc/systemd/system/gnb.service", content: unit },
   ],
   units: [{ name: "gnb.service", restart_on: ["/etc/gnb.conf"] }],
-  aether: { mode: "agent" },
 });
 
-/** Resolves with the name of gnb's image, whose registry is gone by then. */
-export async function buildThreeRoles(site: Site): Promise<string> {
-  const { version, files } = helmRelease();
-  const [registry, releases] = [await startRegistry(site.specs), await serveFiles(files)];
+/** `key` may log in as the user field. Resolves with the name of gnb's image, whose registry is gone by then. */
+export async function buildThreeRoles(computers: Computers, key: string): Promise<string> {
+  const [{ version, files }, folder] = [helmRelease(), join(computers.folder, "registry")];
+  mkdirSync(folder);
+  const [registry, releases] = [await startRegistry(folder), await serveFiles(files)];
   try {
-    buildExampleImage(join(site.specs, "image.tar"));
-    await pushArchive(registry, "gnb", join(site.specs, "image.tar"));
+    buildExampleImage(join(folder, "image.tar"));
+    await pushArchive(registry, "gnb", join(folder, "image.tar"));
     const image = `${registry.host}/gnb:latest`;
-    await buildAll(site, image, { version, source: releases.url });
+    await buildAll(computers, (number) => gnb(number, image, key), { version, source: releases.url });
     return image;
   } finally {
     releases.close();
@@ -46,31 +48,36 @@ export async function buildThreeRoles(site: Site): Promise<string> {
   }
 }
 
-/** Beside the three roles the stick gets gnb 2, gnb 3 with a stranger's signature, and gnb 1 with a changed byte. */
-async function buildAll(site: Site, image: string, helm: object): Promise<void> {
-  const key = readFileSync(join(site.lab.folder, "key.pub"), "utf8").trim();
-  const chart = join(site.specs, "chart");
-  mkdirSync(join(chart, "templates"), { recursive: true });
-  writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: core\nversion: 1.0.0\n");
-  writeFileSync(
-    join(chart, "templates/map.yaml"),
-    "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Release.Name }}-core\n",
-  );
-  site.writeSpec("gnb", 1, gnb(1, image, key));
-  site.writeSpec("core", 1, { helm, helm_charts: [{ name: "core", path: "chart" }], aether: { mode: "agent" } });
-  site.writeSpec("management", 1, { aether: { mode: "management" }, depot: { bundles: ["gnb.yaml", "core.yaml"] } });
-  await site.build("management");
-  site.writeSpec("gnb", 2, gnb(2, image, key));
-  await site.build("gnb");
-  site.writeSpec("gnb", 3, { files: [{ path: "/etc/gnb.conf", content: "a stranger's\n" }] });
-  await site.build("gnb", "stranger");
-  changeByte(join(site.stick, "gnb-1.role"), join(site.stick, "gnb-1-changed.role"));
+/** Beside the tutorial's files the stick gets the other roles, gnb 2, gnb 3 with a stranger's signature, and gnb 1 with a changed byte. */
+async function buildAll(computers: Computers, gnbOf: (version: number) => object, helm: object): Promise<void> {
+  const roles = join(computers.folder, "roles");
+  const writeSpec = (role: string, sections: object): void =>
+    writeFiles(roles, {
+      [`${role}.yaml`]: JSON.stringify({ ...(parse(blockWith(`# roles/${role}.yaml`)) as object), ...sections }),
+    });
+  writeFiles(roles, {
+    "chart/Chart.yaml": "apiVersion: v2\nname: core\nversion: 1.0.0\n",
+    "chart/templates/map.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Release.Name }}-core\n",
+  });
+  writeSpec("gnb", gnbOf(1));
+  writeSpec("core", { helm, helm_charts: [{ name: "core", path: "chart" }] });
+  writeSpec("management", {});
+  await computers.onBuilder(`${blockWith("aether bundle build").replace("-t ed25519", "$& -N ''")}
+mv build/gnb-1.0.0.role build/core-1.0.0.role /media/stick/
+ssh-keygen -t ed25519 -N '' -f stranger-key`);
+  for (const [version, key] of [
+    [2, "release-key"],
+    [3, "stranger-key"],
+  ] as const) {
+    writeSpec("gnb", gnbOf(version));
+    await computers.onBuilder(`aether bundle build --spec roles/gnb.yaml --key ${key} --to /media/stick`);
+  }
+  changeByte(join(computers.stick, "gnb-1.0.0.role"), join(computers.stick, "gnb-changed.role"));
 }
 
 /** In the content of /etc/gnb.conf, which is too short to be compressed. */
 function changeByte(from: string, to: string): void {
-  copyFileSync(from, to);
-  const file = openSync(to, "r+");
-  writeSync(file, "7", readFileSync(from).indexOf("band 1\n\0") + 5);
-  closeSync(file);
+  const bytes = readFileSync(from);
+  bytes.write("band 7", bytes.indexOf("band 1\n\0"));
+  writeFileSync(to, bytes);
 }
