@@ -8,13 +8,13 @@ import type { AgentHost } from "./agent-host.ts";
 
 const processMs = 30_000;
 
-/** Resolves when it answers, or has learnt that it is no agent any more. */
-export async function startAgent({ folder, supervisor }: AgentHost, identity: AgentIdentity): Promise<void> {
+/** Resolves when it answers, or has learnt that it is no agent any more. A slow host may be given more time, and none less. */
+export async function startAgent({ folder, supervisor }: AgentHost, identity: AgentIdentity, withinMs = 0): Promise<void> {
   // A damaged key or a taken lock is told here, and not only in the log.
   await folder.locked(() => folder.keyOf(identity));
   await supervisor.start();
   const hint = `its log says why: ${supervisor.showLog}`;
-  await waitFor({ what: "the agent starts", withinMs: processMs, everyMs: 100, hint }, async () => {
+  await waitFor({ what: "the agent starts", withinMs: Math.max(withinMs, processMs), everyMs: 100, hint }, async () => {
     const hasEnded = supervisor.hasEnded();
     const sign = (await askAgent(folder.path, { t: "status" })) ?? (await folder.readIdentity())?.ended;
     if (sign !== undefined) return { ready: null };

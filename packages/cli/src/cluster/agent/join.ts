@@ -137,7 +137,7 @@ async function bringOnDuty(
   if (running?.version !== versionOf(releaseToRun(selection, version))) {
     report(running === null ? "starting the agent" : `restarting the agent, which runs version ${running.version}`);
     if (running !== null) await stopAgent(host);
-    await startAgent(host, identity);
+    await startAgent(host, identity, withinMs);
   }
   const hint = `the agent keeps trying: ${host.spell("aether agent status")}`;
   const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, say: report };
