@@ -41,7 +41,7 @@ export const longSuites: readonly Suite[] = [
   {
     name: "bundles",
     about: "three bare Debian guests without internet get their roles, drift, and are repaired",
-    // It takes longer than CI may.
+    // It takes longer than CI has left after the suites that always run.
     when: "by-hand",
     cost: "alone",
     image: "debian",
