@@ -6,7 +6,6 @@ import { faultText } from "../../base/terminal/machine-fault.ts";
 import type { Computer } from "./read/computer.ts";
 
 const textBytesMax = 1024 * 1024;
-const listedMax = 5_000;
 
 export const thisComputer = (env: Computer["env"]): Computer => ({
   env,
@@ -24,7 +23,6 @@ export const thisComputer = (env: Computer["env"]): Computer => ({
   listFiles(top) {
     const [folders, files] = [[top], [] as string[]];
     for (const folder of folders) {
-      if (folders.length + files.length > listedMax) break;
       for (const entry of unlessFailing(() => readdirSync(folder, { withFileTypes: true })) ?? [])
         if (!/^(?:\.git|node_modules|vendor|\.?venv)$/.test(entry.name))
           (entry.isDirectory() ? folders : files).push(join(folder, entry.name));

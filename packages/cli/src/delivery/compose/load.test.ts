@@ -223,6 +223,11 @@ describe("a bind", () => {
     expect(() => importing(web("volumes: [./tls:/tls:ro]"), files)).toThrow(":4: the private key ./tls/live/site.key would be");
   });
 
+  it("of a folder with an env file is refused, also where the project does not read that file", () => {
+    const files = { "conf/prod.env": "A=1" };
+    expect(() => importing(web("volumes: [./conf:/conf:ro]"), files)).toThrow(":4: the values of ./conf/prod.env would be");
+  });
+
   it("of credentials is a secret, or refused", () => {
     const files = { "gcp.json": '{"private_key": "-----BEGIN PRIVATE KEY-----"}', "a/prod.env": "A=1", settings: "A=1" };
     const { templates, secrets } = importing(

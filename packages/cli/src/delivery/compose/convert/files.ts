@@ -109,7 +109,8 @@ export function showFolder(c: Conversion, shown: Shown, folder: string, path: st
     if (unpackedName.test(basename(file))) {
       if (basename(file) === ".env")
         c.note("changed", origin.place, `${c.pathOf(file)} is left out of this folder`, "bind it by itself");
-    } else if (secrets.includes(file) || c.project.envFiles.has(file)) refuse(`the values of ${c.pathOf(file)}`);
+    } else if (secrets.includes(file) || c.project.envFiles.has(file) || envName.test(basename(file)))
+      refuse(`the values of ${c.pathOf(file)}`);
     else if (keyName.test(basename(file)) && readKey(c, file) !== undefined) refuse(`the private key ${c.pathOf(file)}`);
   }
   shown.assets.push({ source: c.pathOf(folder), path });

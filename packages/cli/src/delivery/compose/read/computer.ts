@@ -3,7 +3,7 @@ export interface Computer {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly home: string;
   inspect(path: string): Found | undefined;
-  /** The first few thousand files below a folder, without those of dependencies and of git. */
+  /** The files below a folder, without those of dependencies and of git. */
   listFiles(folder: string): readonly string[];
   /** With LF line ends; or why it cannot be read. */
   readText(path: string): string | { readonly cause: string };
