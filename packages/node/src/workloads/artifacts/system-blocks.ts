@@ -15,8 +15,8 @@ import type { ArtifactService } from "./service.ts";
  * for ever.
  */
 const keptMs = 600_000;
-/** Longer than an agent pauses before it asks again. */
-const failureKeptMs = 10_000;
+/** Longer than an agent pauses before it asks again: `busyWaitMsMax` in the agent's rounds.ts. */
+const failureKeptMs = 40_000;
 /** Less than an agent waits for the first byte. */
 const answerMs = 3_000;
 const stalledMs = 30_000;
