@@ -225,5 +225,3 @@ const fencing = defineTable({
 
 /** By the stored spelling of each table's name. */
 export const objectTables = { tenants, entrances, fencing, alertRules, receivers };
-
-export const tableOf = (kind: string) => Object.entries(objectTables).find(([, { noun }]) => noun === kind);

@@ -3,7 +3,7 @@ import { planners } from "../planners.ts";
 import type { LauncherResult } from "./events.ts";
 import { Launch, type LauncherOptions, type LaunchEnvironment } from "./launch.ts";
 
-/** Never rejects: a refusal or a failure is its result. Tests replace parts of `surroundings`. */
+/** Never rejects: a refusal or a failure is its result. Tests replace parts of `environment`. */
 export const runLauncher = (options: LauncherOptions, environment: Partial<LaunchEnvironment> = {}): Promise<LauncherResult> =>
   new Launch(options, { planners, now: Date.now, ...environment }).run();
 

@@ -1,11 +1,11 @@
 /** The content of the installed and the previous bundle, by digest. It serves repairs and rollbacks without the bundle's file. */
-import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ifMissing, listFolder, makeFolder, syncFolder } from "@aether/cloud/internal/local/durable-file";
 import type { BundleFile, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { hashFile } from "../../../host/hash-file.ts";
 import { BadBundle, verifiedContent } from "../../../host/role-bundle/verified.ts";
 import type { BundleSource } from "../../../host/role-bundle/source.ts";
 import { writeSynced } from "../../../host/role-bundle/write-synced.ts";
@@ -20,11 +20,7 @@ export function listContents({ launcher, sbom, components }: RoleIndex): readonl
   return [...new Map(all.map((file) => [file.digest, file])).values()];
 }
 
-export async function digestFile(path: string): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 })) hash.update(chunk as Buffer);
-  return `sha256:${hash.digest("hex")}`;
-}
+export const digestFile = async (path: string): Promise<string> => `sha256:${await hashFile(path)}`;
 
 export class Store {
   readonly #root: string;
