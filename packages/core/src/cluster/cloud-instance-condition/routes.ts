@@ -1,4 +1,4 @@
-/** The route of cloud machines. Times are Unix milliseconds. */
+/** Each node's cloud machine (../cloud-instance), with this noun's conditions and load balancer targets. Times are Unix milliseconds. */
 import * as Schema from "effect/Schema";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { cloudInstanceStates, mayLive } from "../cloud-instance/transitions.ts";
@@ -22,16 +22,19 @@ export const CloudInstanceAnswer = Schema.Struct({
   /** The machine's id at the cloud. */
   id: Schema.NullOr(Text),
   address: Schema.NullOr(Text),
+  /** A digest of what was asked for. */
   spec: Text,
+  /** The reason for which it was wanted or ended. */
   why: Text,
   since: Count,
+  /** The places that had no room. */
   tried: Schema.Array(Schema.Struct({ zone: Text, size: Text, code: Text })),
   /** Failed attempts in a row, after which the node has still not joined. */
   fruitless: Count,
   fault: Schema.NullOr(Schema.Struct(fault)),
   /** Nothing is tried until an operator says so. */
   held: Schema.Boolean,
-  /** Only of the machines of agents. */
+  /** Only of the machines of agents: the members' addresses, and the hash of its join token. */
   agent: Schema.optionalKey(Schema.Struct({ join: Schema.Array(Text), hash: Text })),
   version: Count,
   index: Count,

@@ -5,6 +5,7 @@ import type { UpgradeEvent } from "./events.ts";
 
 export interface UpgradeRow {
   readonly to: string;
+  /** A person asked for an older release, with `--back`. A failed member's return by itself is not that: it stops the upgrade. */
   readonly back: boolean;
   readonly state: "running" | "stopped" | "completed";
   /** Who started it. */

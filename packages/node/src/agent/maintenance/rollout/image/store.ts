@@ -1,4 +1,8 @@
-/** The generations' folders on the root partition. */
+/**
+ * A generation is one version of the host's system image: a folder on the root partition, named by the first 16 hex digits of its digest.
+ * Its changes go to an overlay's folder `upper`. Its record is written last and removed first, so it marks a whole generation. The installed
+ * generation is the root partition itself, so it needs no record and is never removed. To arm a generation is to set it up for a trial boot.
+ */
 import { mkdir, rm, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { listFolder, readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
