@@ -11,6 +11,7 @@ const floors = {
   store: ["raft", "core"],
   node: ["store", "raft", "cloud", "core"],
   cli: ["node", "store", "cloud", "core"],
+  kubernetes: ["core"],
   sim: ["cli", "node", "store", "cloud", "raft", "core"],
 };
 

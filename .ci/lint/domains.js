@@ -10,6 +10,7 @@ const domains = [
   "delivery",
   "monitoring",
   "sources",
+  "sites",
 ];
 
 export const domainOrder = {

@@ -11,6 +11,7 @@ import { identity } from "./identity/commands.ts";
 import { maintenance } from "./maintenance/commands.ts";
 import { metal } from "./metal/commands.ts";
 import { monitoring } from "./monitoring/commands.ts";
+import { sites } from "./sites/commands.ts";
 import { sources } from "./sources/commands.ts";
 import { storage } from "./storage/commands.ts";
 import { workloads } from "./workloads/commands.ts";
@@ -74,6 +75,7 @@ export const domains: readonly Domain[] = [
   monitoring,
   // These also take the cluster's own file, so their code is in that domain.
   { ...sources, commands: [...applyCommands, ...sources.commands] },
+  sites,
   program,
 ];
 

@@ -8,6 +8,7 @@ import { identityDomain } from "./identity/nouns.ts";
 import { maintenanceDomain } from "./maintenance/nouns.ts";
 import { metalDomain } from "./metal/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
+import { sitesDomain } from "./sites/nouns.ts";
 import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
 import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
@@ -36,6 +37,7 @@ export const domains: readonly DomainWithKinds[] = [
   deliveryDomain,
   monitoringDomain,
   sourcesDomain,
+  sitesDomain,
 ];
 
 export const secretGrants: readonly SecretGrant[] = domains.flatMap((domain) => domain.secretGrants ?? []);

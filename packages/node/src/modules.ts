@@ -7,6 +7,7 @@ import { identityModule } from "./identity/module.ts";
 import { maintenanceModule } from "./maintenance/module.ts";
 import { metalModule } from "./metal/module.ts";
 import { monitoringModule } from "./monitoring/module.ts";
+import { sitesModule } from "./sites/module.ts";
 import { sourcesModule } from "./sources/module.ts";
 import { storageModule } from "./storage/module.ts";
 import { workloadsModule } from "./workloads/module.ts";
@@ -25,6 +26,7 @@ export const modules = [
   storageModule,
   deliveryModule,
   sourcesModule,
+  sitesModule,
 ] as const;
 
 type Each = (typeof modules)[number];

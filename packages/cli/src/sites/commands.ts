@@ -1,0 +1,3 @@
+import type { Domain } from "../base/terminal/command.ts";
+
+export const sites: Domain = { heading: "Sites", groups: [], commands: [] };

@@ -1,0 +1,3 @@
+import type { DomainWithKinds } from "../maintenance/operation/kind.ts";
+
+export const sitesDomain: DomainWithKinds = { nouns: [] };
