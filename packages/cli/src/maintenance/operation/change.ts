@@ -19,7 +19,7 @@ export async function changeOperation(api: Api, call: Invocation, shell: Shell):
   await submit(api, id, call);
   const operation = await readOperation(api, id, call.output === "json" ? undefined : 0);
   // Without an approval there is nothing to follow, however long the command waits.
-  const standsStill = verb === "pause" || (verb === "resume" && operation.state === "unapproved");
+  const standsStill = verb === "pause" || (verb !== "cancel" && operation.state === "unapproved");
   if (!standsStill && !call.switched("detach"))
     return followOperation(api, id, call, shell, verb === "cancel" ? "cancelled" : "completed");
   printResult(call, shell, operation, [summaryText(operation), ...blockerLines(operation)].join("\n"));

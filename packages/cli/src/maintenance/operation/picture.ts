@@ -90,10 +90,11 @@ export function statusText({ status, why, progress }: TargetSummary): string {
   return printable([why, share, status].filter((part) => part !== "").join("; "));
 }
 
-const policyText = ({ requested, reason, policy }: OperationAnswer): string =>
+const policyText = ({ requested, reason, policy, approvals = [] }: OperationAnswer): string =>
   printable(
     [
       `by ${requested.by} at ${momentText(requested.at)}${reason === "" ? "" : ` (${reason})`}`,
+      approvals.length === 0 ? [] : `approved by ${approvals.map(({ by }) => by).join(" and ")}`,
       `at most ${policy.maxUnavailable} unavailable`,
       policy.soakMs === 0 ? [] : `soak ${spanText(policy.soakMs)}`,
       policy.failureDomain === null ? [] : `one ${policy.failureDomain} at a time`,

@@ -50,8 +50,8 @@ export function actorRefusal(world: World, { actor, at }: DecideContext): Reject
 
 /**
  * Whether the operator of this name is an admin. Bootstrap's certificates (issue 0, and at first without a row) are: they are signed with
- * the cluster secret, whose holder can do anything anyway. A person who has logged in through an identity provider never is, because any
- * operator can choose the provider.
+ * the cluster secret, whose holder can do anything anyway. A person who has logged in through an identity provider never is, because an
+ * operator may have chosen the provider before there were signers.
  */
 export function isAdmin(world: World, name: string): boolean {
   if (loginIdOf(name) !== undefined || tenantOf({ name }) !== undefined) return false;

@@ -21,6 +21,7 @@ import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { MachineRequestMade } from "../../metal/machine/events.ts";
 import { machines } from "../../metal/machine/state.ts";
+import { OidcProviderSet } from "../login/events.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "../operator/events.ts";
 import { RotationAborted, RotationOverlapEnded, RotationStarted } from "../rotation/events.ts";
 import { SignersRemoved, SignersSet, SubjectExempted, SubjectForgotten } from "../signature/events.ts";
@@ -48,6 +49,8 @@ const acts = new Map([
     CertificateRecorded,
     ({ id, role }, world) => role === "operator" && !operatorOf(world, id) && "record bootstrap's operator",
   ),
+  // Whoever chooses the provider can log in as any number of people, and so approve as the second one.
+  on(OidcProviderSet, () => "choose the provider of logins"),
   // A cluster file names the bundle, image and ssh keys of new members, and folders and git hooks on running ones.
   on(ClusterConfigured, () => "apply a cluster file"),
   on(InstanceAdopted, () => "name a member's machine"),

@@ -13,5 +13,7 @@ export function awaitedFromAdmin(world: World, operation: Operation): string | n
   const { kind, row } = operation;
   const code = signerPolicyOf(world) === null ? null : (kind.unsignedCode?.(row.spec) ?? null);
   if (code === null || ![...world.all(members)].some(({ id }) => operation.target(id) !== undefined)) return null;
-  return [row.requested, row.approved].some((word) => word !== null && isAdminOnRecord(world, word.by)) ? null : code;
+  return [row.requested, row.approved, ...(row.approvals ?? [])].some((word) => word !== null && isAdminOnRecord(world, word.by))
+    ? null
+    : code;
 }

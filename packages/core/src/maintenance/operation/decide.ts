@@ -23,6 +23,7 @@ import { endTarget, type Pass } from "./move-target.ts";
 import { findOperation, kindOf, readOperation, type Catalog, type Operation } from "./operation.ts";
 import { holdRefusal } from "./wave-plan.ts";
 import { advance, stopped } from "./runner.ts";
+import { approversOf, secondApproverRefusal } from "./two-people.ts";
 import { evolveTarget, hasFailed, isSettled, operations, targetId, targets, type OperationRow, type TargetRow } from "./state.ts";
 
 export const noSuchOperation = (id: string): Rejection =>
@@ -67,7 +68,9 @@ export function operationRules(catalog: Catalog) {
 function decideApprove(pass: Pass, { id, digest }: typeof commands.ApproveOperation.Type, { actor }: DecideContext): Decision {
   const { world, operation } = pass;
   const [{ row }, code] = [operation, awaitedFromAdmin(world, operation)];
-  if (code !== null && !isAdminOnRecord(world, actor.name)) return notAdmin(world, actor.name, `let members run ${code}`);
+  const mayBeFirst = row.policy.twoPeople === true && approversOf(world, row).length === 0;
+  if (code !== null && !mayBeFirst && !isAdminOnRecord(world, actor.name))
+    return notAdmin(world, actor.name, `let members run ${code}`);
   if (!row.policy.approval && code === null && row.approved === null) return refusal(operation, "needs no approval");
   if (digest !== row.digest)
     return reject(
@@ -76,7 +79,13 @@ function decideApprove(pass: Pass, { id, digest }: typeof commands.ApproveOperat
       `read it: aether operation show ${id}`,
     );
   if (row.approved !== null && code === null) return nothing;
-  return row.stopped === null ? { events: [events.OperationApproved.of(id, { digest })] } : refusal(operation, "has stopped");
+  if (row.stopped !== null) return refusal(operation, "has stopped");
+  const approved = { events: [events.OperationApproved.of(id, { digest })] };
+  if (row.policy.twoPeople !== true || row.approved !== null) return approved;
+  const earlier = approversOf(world, row);
+  if (earlier.includes(actor.name)) return nothing;
+  if (earlier.length === 0) return { events: [events.OperationApproved.of(id, { digest, isFirst: true })] };
+  return secondApproverRefusal(world, id, row, actor.name) ?? approved;
 }
 
 function decidePause({ operation }: Pass, { id, reason = "" }: typeof commands.PauseOperation.Type): Decision {

@@ -39,7 +39,12 @@ export const OperationRequested = defineEvent({
     reason: Reason,
   },
 });
-export const OperationApproved = defineEvent({ ...sinceLevel6, type: "OperationApproved", fields: { digest: Digest } });
+/** With `isFirst`, a second person has yet to approve. */
+export const OperationApproved = defineEvent({
+  ...sinceLevel6,
+  type: "OperationApproved",
+  fields: { digest: Digest, isFirst: Schema.optionalKey(Schema.Literal(true)) },
+});
 export const OperationPaused = defineEvent({ ...sinceLevel6, type: "OperationPaused", fields: { reason: Reason } });
 /** Ends a pause. After a failure it opens the operation again, which takes its holds again. */
 export const OperationResumed = defineEvent({

@@ -40,6 +40,8 @@ export interface Kind<Spec = unknown, Params = unknown> {
   readonly watches?: readonly string[];
   /** While this returns a blocker, no target is prepared or disturbed. Targets that were changed go on to their end. */
   blocker?(world: World, spec: Spec, now: number): { readonly why: string; readonly command: string } | null;
+  /** Whether two different people must approve its plan, whatever policy is asked for. */
+  needsTwoPeople?(spec: Spec): boolean;
   /** Describes the unsigned code that the operation would run as root, or null. With signers, members run it only if an admin approves. */
   unsignedCode?(spec: Spec): string | null;
   /** Why the plan no longer holds for a target. One that has changed nothing is then skipped. */

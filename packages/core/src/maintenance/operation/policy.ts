@@ -26,6 +26,8 @@ export const Policy = Schema.Struct({
   windows: listOf(MaintenanceWindow, 16),
   /** Nothing begins before a person has approved the plan. */
   approval: Schema.Boolean,
+  /** Two different people must approve it. */
+  twoPeople: Schema.optionalKey(Schema.Literal(true)),
 });
 export type Policy = typeof Policy.Type;
 

@@ -69,6 +69,8 @@ const OperationAnswer = named(
     spec: Schema.Unknown,
     policy: Policy,
     approved: Schema.NullOr(Schema.Struct({ at: Count, by: Text })),
+    /** Where two people must approve: those who have. */
+    approvals: Schema.optionalKey(Schema.Array(Schema.Struct({ at: Count, by: Text }))),
     /** The wave that runs or soaks, from 1. */
     wave: Count,
     waves: Schema.Array(Schema.Struct({ total: Count, counts: Counts })),

@@ -23,6 +23,7 @@ import { departureOf, isLost } from "./node-state.ts";
 import type { Operation } from "./operation.ts";
 import { awaitedFromAdmin } from "./admin-approval.ts";
 import type { TargetRow } from "./state.ts";
+import { approversOf } from "./two-people.ts";
 import { nextOpening } from "./windows.ts";
 
 export interface Progress {
@@ -47,7 +48,7 @@ export function advance(pass: Pass): Progress {
     // The log may have lost orders that were carried out.
     if (isInherited(world, row.requested.index)) return write(stopped(id, "cancelled", "the cluster was recovered"));
     if (row.policy.approval && row.approved === null)
-      return waitFor("it waits for an approval", `aether operation approve ${id} ${row.digest}`);
+      return waitFor(missingApproval(pass), `aether operation approve ${id} ${row.digest}`);
   }
   // After a stop all active targets are evaluated, because the entry with the failure has left the other moves to this pass.
   const affected = pass.nodes !== undefined && row.stopped === null ? operation.activeFor?.(pass.nodes) : undefined;
@@ -70,6 +71,14 @@ export function advance(pass: Pass): Progress {
     events: failures.length > 0 ? fitEntry(failures) : [...(gate?.events ?? []), ...fitEntry(all)],
     blocker: gate?.blocker ?? admitted.blocker ?? prepared.blocker,
   };
+}
+
+function missingApproval({ world, operation: { row } }: Pass): string {
+  if (row.policy.twoPeople !== true) return "it waits for an approval";
+  const [first] = approversOf(world, row);
+  return first === undefined
+    ? "it waits for the approval of two people"
+    : `${first} has approved it, and it waits for a second person`;
 }
 
 /** Whether `advance` would now disturb a queued target, or go on with these active ones that are unchanged. */

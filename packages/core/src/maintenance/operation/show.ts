@@ -65,13 +65,14 @@ const countsOf = (operation: Operation, wave?: number) =>
 
 export function showOperation(pass: Pass, limit = targetsMax): OperationAnswer {
   const { operation } = pass;
-  const { digest, spec, policy, approved, wave, waves } = operation.row;
+  const { digest, spec, policy, approved, approvals, wave, waves } = operation.row;
   return {
     ...summariseOperation(operation),
     digest,
     spec,
     policy,
     approved,
+    ...(approvals && { approvals }),
     wave: wave + 1,
     waves: waves.map((total, number) => ({ total, counts: countsOf(operation, number) })),
     blocker: blockerOf(pass),

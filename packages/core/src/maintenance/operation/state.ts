@@ -8,7 +8,10 @@ import { orderNoun, type Evidence, type OrderReceipt } from "./agent-order.ts";
 
 export interface OperationRow extends Omit<typeof OperationRequested.Type, "type" | "v" | "id"> {
   readonly requested: { readonly index: number; readonly at: number; readonly by: string };
+  /** The approval that let it begin. */
   readonly approved: { readonly at: number; readonly by: string } | null;
+  /** Where two people must approve: the first, and then both. */
+  readonly approvals?: readonly { readonly at: number; readonly by: string }[];
   readonly paused: { readonly by: string; readonly reason: string } | null;
   /** The wave that runs or soaks, from 0. */
   readonly wave: number;
@@ -43,8 +46,12 @@ export function evolveOperation(
   }
   if (row === undefined) throw new Error(`${event.type} of operation ${event.id}, which does not exist`);
   switch (event.type) {
-    case "OperationApproved":
-      return { ...row, approved: { at, by: actor.name } };
+    case "OperationApproved": {
+      const approval = { at, by: actor.name };
+      // A member that starts an operation for a file is no person.
+      if (event.isFirst === true) return { ...row, approvals: actor.role === "operator" ? [approval] : [] };
+      return { ...row, approved: approval, ...(row.approvals && { approvals: [...row.approvals, approval] }) };
+    }
     case "OperationPaused":
       return { ...row, paused: { by: actor.name, reason: event.reason } };
     case "OperationResumed":

@@ -10,11 +10,12 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { jsonFault } from "../../kernel/json.ts";
 import type { World } from "../../kernel/world.ts";
 import { reboots } from "../reboot/state.ts";
-import { OperationRequested, paramsBytesMax, specBytesMax, TargetPlanned } from "./events.ts";
+import { OperationApproved, OperationRequested, paramsBytesMax, specBytesMax, TargetPlanned } from "./events.ts";
 import type { Kind } from "./kind.ts";
 import { isDrainedBy, isMember, leaderOf } from "./node-state.ts";
 import { defaultPolicy, targetsMax, type Policy } from "./policy.ts";
 import { holderOf, holderOfThing, operations, targetId } from "./state.ts";
+import { singleOperatorRefusal } from "./two-people.ts";
 
 export interface OperationRequest<Spec = unknown, Params = unknown> {
   readonly spec: Spec;
@@ -22,7 +23,7 @@ export interface OperationRequest<Spec = unknown, Params = unknown> {
   readonly targets: readonly { readonly node: string; readonly params?: Params }[];
   readonly policy?: Partial<Policy>;
   readonly reason?: string;
-  /** Of the plan that the person has seen. Another plan is refused, and this one needs no further approval. */
+  /** Of the plan that the person has seen. Another plan is refused, and this counts as that person's approval. */
   readonly digest?: string | undefined;
 }
 
@@ -43,7 +44,7 @@ export interface PlannedTarget {
 
 /** Changes nothing, and does not ask whether the nodes are held. */
 export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: OperationRequest<S, P>): Plan | Rejection {
-  const [policy, asked] = [{ ...defaultPolicy, ...request.policy }, new Map(request.targets.map((one) => [one.node, one]))];
+  const [policy, asked] = [policyOf(kind, request), new Map(request.targets.map((one) => [one.node, one]))];
   if (asked.size === 0) return reject("invalid", `the ${kind.name} has no node to work on`, "aether node list shows the nodes");
   if (asked.size > targetsMax) return reject("too_large", `an operation has at most ${targetsMax} nodes`, "take a part of them");
   const planned: PlannedTarget[] = [];
@@ -56,6 +57,12 @@ export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: Ope
   }
   const waves = cutIntoWaves(world, kind.name, planned, policy);
   return { digest: hash("sha256", canonicalJson([kind.name, request.spec, policy, waves])).slice(0, 16), policy, waves };
+}
+
+/** The policy that was asked for, made as strict as the kind demands. */
+function policyOf<S, P>(kind: Kind<S, P>, { spec, policy }: OperationRequest<S, P>): Policy {
+  const needsTwo = policy?.twoPeople === true || kind.needsTwoPeople?.(spec) === true;
+  return { ...defaultPolicy, ...policy, ...(needsTwo && { approval: true, twoPeople: true }) };
 }
 
 /** What the entry may hold of the operation, as JSON, which is longer than its stored form. */
@@ -79,11 +86,15 @@ export function startOperation<S, P>(
   const [holds, nodes] = [kind.holds?.(spec), all.map(({ node }) => node)];
   const conflict = holdRefusal(world, holds === undefined ? { nodes } : { things: holds });
   if (conflict !== null) return conflict;
+  const needsTwo = plan.policy.twoPeople === true;
+  const alone = needsTwo ? singleOperatorRefusal(world, kind.name) : null;
+  if (alone !== null) return alone;
   const domains = new Map([...new Set(all.map(({ domain }) => domain))].map((name, number) => [name, number]));
-  const policy = { ...plan.policy, approval: plan.policy.approval && request.digest === undefined };
+  const policy = { ...plan.policy, approval: needsTwo || (plan.policy.approval && request.digest === undefined) };
   const [title, waves] = [kind.title(spec).slice(0, 200), plan.waves.map((wave) => wave.length)];
   const events = [
     OperationRequested.of(id, { kind: kind.name, title, spec, policy, digest, waves, reason, ...(holds && { holds }) }),
+    ...(needsTwo && request.digest !== undefined ? [OperationApproved.of(id, { digest, isFirst: true })] : []),
     ...all.map(({ node, domain, ...target }, rank) =>
       TargetPlanned.of(targetId(id, node), {
         ...target,

@@ -1,0 +1,105 @@
+import { describe, expect, it } from "vitest";
+import type { Identity } from "../../kernel/event.ts";
+import { operator } from "../../testing/rules-bench.ts";
+import type { Kind } from "./kind.ts";
+import { OperationBench, operationId } from "./testing/operation-bench.ts";
+import { orderStep } from "./steps.ts";
+import { patch } from "./testing/patch-kind.ts";
+import { planOperation } from "./wave-plan.ts";
+
+const risky: Kind<{ readonly to: string }> = {
+  ...patch,
+  name: "risky",
+  needsTwoPeople: () => true,
+  steps: [orderStep({ name: "change", effect: "change", deadlineMs: () => 60_000, order: () => null })],
+};
+const request = { spec: { to: "v2" }, targets: [{ node: "a" }] };
+const as = (name: string): Identity => ({ name, role: "operator" });
+
+class Bench extends OperationBench {
+  /** "NAME" is added by the admin `ops`, "NAME<ADDER" by that one. */
+  constructor(...people: readonly string[]) {
+    super(["a"], [risky]);
+    for (const person of people) this.add(person);
+  }
+
+  add(person: string): void {
+    const [id = "", by = operator.name] = person.split("<");
+    this.must({ type: "AddOperator", id, role: "operator" }, as(by));
+  }
+
+  /** The refusal, or the state after some rounds. */
+  approve(name: string, digest = this.show().digest): string {
+    const decision = this.try({ type: "ApproveOperation", id: operationId, digest }, as(name));
+    for (let round = 0; round < 9; round++) this.round();
+    return "rejected" in decision ? decision.message : this.show().state;
+  }
+}
+
+function started(...people: readonly string[]): Bench {
+  const bench = new Bench(...people);
+  expect(bench.start(risky, request)).not.toHaveProperty("rejected");
+  return bench;
+}
+
+describe("an operation that needs two people", () => {
+  it("begins when each has quoted the digest, and not when one does so twice", () => {
+    const bench = started("ann");
+    expect([bench.approve("ops"), bench.approve("ops")]).toEqual(["unapproved", "unapproved"]);
+    expect(bench.show().blocker?.why).toBe("ops has approved it, and it waits for a second person");
+    expect(bench.approve("ann", "0".repeat(16))).toMatch(/does not have the digest/);
+    expect(bench.nodes()).toEqual(["a pending on-duty"]);
+    expect(bench.approve("ann")).toBe("completed");
+    expect(bench.show().approvals?.map(({ by }) => by)).toEqual(["ops", "ann"]);
+  });
+
+  it("counts a start with the digest as the first approval, whatever policy is asked for", () => {
+    const bench = new Bench("ann");
+    const plan = planOperation(bench.world, risky, request);
+    bench.start(risky, { ...request, policy: { approval: false }, digest: "digest" in plan ? plan.digest : "" });
+    expect([bench.approve("ops"), bench.approve("ann")]).toEqual(["unapproved", "completed"]);
+  });
+
+  it.each([
+    ["an operator and one whom she has added", "ann", "twin", /ann, who is no admin, has issued the access file of twin/],
+    ["two whom one operator has added, also through a third", "twin", "grandchild", /ann, who is no admin/],
+    ["two logins of one account", "ann+0123456789", "anna+0123456789", /logins of one account/],
+    ["a login and an access file of one name", "twin", "ann+0123456789", /same user name/],
+  ])("does not take %s for two people", (_, first, second, why) => {
+    const bench = started("ann", "bob", "twin<ann", "child<ann", "grandchild<child");
+    expect(bench.approve(first)).toBe("unapproved");
+    expect(bench.approve(second)).toMatch(why);
+    expect(bench.approve("bob")).toBe("completed");
+  });
+
+  it("takes two accounts for two people", () => {
+    const bench = started("ann");
+    expect([bench.approve("kim+0123456789"), bench.approve("kim+abcdefabcd")]).toEqual(["unapproved", "completed"]);
+  });
+
+  it("is not misled by names that have added each other", () => {
+    const bench = started("ann", "one<ann", "two<one");
+    bench.must({ type: "RevokeOperator", id: "one" }, as("two"));
+    bench.add("one<two");
+    bench.approve("ann");
+    expect(bench.approve("one")).toMatch(/no admin stands behind the access of one/);
+  });
+
+  it("does not let an admin make the second person for it", () => {
+    const bench = started("ann");
+    bench.approve("ops");
+    bench.add("late");
+    expect(bench.approve("late")).toMatch(/has issued the other's access since the request/);
+  });
+
+  it("forgets the approval of somebody who was revoked", () => {
+    const bench = started("ann", "bob");
+    bench.approve("ann");
+    bench.must({ type: "RevokeOperator", id: "ann" });
+    expect([bench.approve("bob"), bench.approve("ops")]).toEqual(["unapproved", "completed"]);
+  });
+
+  it("is refused where there is only one operator", () => {
+    expect(new Bench().start(risky, request)).toMatchObject({ reason: "forbidden", hint: /aether operator add NAME/ });
+  });
+});

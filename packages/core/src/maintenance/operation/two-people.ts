@@ -1,0 +1,78 @@
+/**
+ * Approval by two different people (docs/internals/maintenance/operations.md#two-people). The cluster knows names and not people, so it
+ * counts as one person all names whose keys one person can hold.
+ */
+import { allOperators, operatorOf } from "../../cluster/cluster/access.ts";
+import { providerOf } from "../../identity/login/provider.ts";
+import { operators, type OperatorRow } from "../../identity/operator/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { loginIdOf } from "../../kernel/person.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import type { OperationRow } from "./state.ts";
+
+/** A revoked admin counts too: the people whom a founder has added stay different people after the founder has left. */
+const isAdminRow = (row: OperatorRow | undefined): boolean => row === undefined || (row.admin ?? row.issue === 0);
+
+/**
+ * Who stands behind a name. `operator add` gives the new key to whoever runs it, so a name counts as the person who added it, unless that
+ * is an admin. Null for names that have added each other in a circle, which would hide that person.
+ */
+function personOf(world: World, name: string): string | null {
+  const seen = new Set<string>();
+  for (let at = name; !seen.has(at);) {
+    seen.add(at);
+    const row = operatorOf(world, at);
+    const adder = row?.addedBy ?? null;
+    if (adder === null || isAdminRow(row) || isAdminRow(operatorOf(world, adder))) return at;
+    at = adder;
+  }
+  return null;
+}
+
+/** Why these two names do not count as two people for an operation that was requested at `index`, or null. */
+function whySamePerson(world: World, first: string, second: string, index: number): string | null {
+  const [one, other] = [personOf(world, first), personOf(world, second)];
+  if (one === null || other === null) return `no admin stands behind the access of ${one === null ? first : second}`;
+  if (one === other) return `${one}, who is no admin, has issued the access file of ${one === second ? first : second}`;
+  const [firstLogin, secondLogin] = [loginIdOf(first), loginIdOf(second)];
+  if (firstLogin !== undefined && secondLogin !== undefined)
+    return firstLogin === secondLogin ? "both are logins of one account" : null;
+  if (one.split(/[+@]/, 1)[0] === other.split(/[+@]/, 1)[0]) return "both have the same user name";
+  // An admin can issue any access. This only keeps one from making the second person because an operation waits for one.
+  const isMadeFor = (name: string, by: string): boolean =>
+    operatorOf(world, name)?.addedBy === by && (world.get(operators, name)?.index ?? 0) > index;
+  return isMadeFor(other, one) || isMadeFor(one, other) ? "one has issued the other's access since the request" : null;
+}
+
+/** Those who have approved so far, and still have access. */
+export const approversOf = (world: World, { approvals = [] }: OperationRow): readonly string[] =>
+  approvals.flatMap(({ by }) => (operatorOf(world, by)?.revoked ? [] : by));
+
+/** Why `name` cannot be the second who approves, or null. */
+export function secondApproverRefusal(world: World, id: string, row: OperationRow, name: string): Rejection | null {
+  for (const first of approversOf(world, row)) {
+    const why = whySamePerson(world, first, name, row.requested.index);
+    if (why === null) continue;
+    return reject(
+      "forbidden",
+      `operation ${id} needs two people, and ${name} counts as the same person as ${first}: ${why}`,
+      `ask an operator whom an admin had added before the request: aether operation approve ${id} ${row.digest}`,
+    );
+  }
+  return null;
+}
+
+/** An operation that nobody could approve would hold its nodes until it is cancelled. With a provider of logins, anybody may come. */
+export function singleOperatorRefusal(world: World, kind: string): Rejection | null {
+  if (providerOf(world) !== undefined) return null;
+  const all = allOperators(world).filter(({ id, row }) => row.role === "operator" && tenantOf({ name: id }) === undefined);
+  const people = new Set(all.flatMap(({ id, row }) => (row.revoked === null ? (personOf(world, id) ?? []) : [])));
+  // Bootstrap's operator has no row at first.
+  if (people.size + Number(all.every(({ row }) => row.issue > 0)) >= 2) return null;
+  return reject(
+    "forbidden",
+    `a ${kind} needs the approval of two people, and this cluster has only one operator`,
+    "an admin gives a colleague access first: aether operator add NAME",
+  );
+}
