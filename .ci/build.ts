@@ -119,12 +119,21 @@ const metafiles = [
   page.metafile!,
   consolePage.metafile!,
 ];
+// It is shipped in an image of its own, with its own notices.
+const kubernetes = await bundle(["aether-kubernetes"], "packages/kubernetes", {
+  splitting: true,
+  chunkNames: "parts/[name]-[hash]",
+});
 for (const daemon of daemons) replaceOld(copyOf(daemon), readFileSync(at(`packages/node/dist/${daemon}.js`)));
 replaceOld(at("packages/cli/dist/client.d.ts"), Buffer.from(clientDeclarations()));
 replaceOld(at("packages/cli/LICENSE"), readFileSync(at("LICENSE")));
 const intro =
   "Aether is under the Apache License 2.0 (see LICENSE). It is delivered with parts of these packages, under their own licences:";
 replaceOld(at("packages/cli/THIRD-PARTY-NOTICES"), Buffer.from(thirdPartyNotices(intro, bundledPackages(metafiles).map(at))));
+replaceOld(
+  at("packages/kubernetes/dist/THIRD-PARTY-NOTICES"),
+  Buffer.from(thirdPartyNotices(intro, bundledPackages([kubernetes]).map(at))),
+);
 // Hints name pages of the manual.
 rmSync(at("packages/cli/docs"), { recursive: true, force: true });
 cpSync(at("docs"), at("packages/cli/docs"), { recursive: true });

@@ -100,6 +100,7 @@ describe("source files", () => {
         file === "packages/cli/src/metal/lab/testing/main.ts" ||
         file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
         file.startsWith("packages/node/page/console/") ||
+        file === "packages/kubernetes/src/aether-kubernetes.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/installer/aether-installer.ts" ||

@@ -37,7 +37,8 @@ const onImports = (check) => {
 const floorsRule = {
   create(context) {
     const room = roomOf(context.filename);
-    const allowed = floors[room];
+    // Its tests run real clusters.
+    const allowed = room === "kubernetes" && isTest(context.filename) ? floors.sim : floors[room];
     if (allowed === undefined) return {};
     return onImports((node, specifier) => {
       const ours = /^@aether\/([a-z-]+)(\/|$)/.exec(specifier)?.[1];
@@ -182,6 +183,7 @@ const purityRule = {
 const ownHttpClients = [
   "cloud/src/http/outbound.ts",
   "cli/src/identity/login/members.ts",
+  "kubernetes/src/base/http.ts",
   "node/src/agent/workloads/artifacts/cache.ts",
   "node/src/agent/delivery/ingress/builtin/",
   "node/src/agent/maintenance/rollout/host-health.ts",

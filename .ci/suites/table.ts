@@ -2,6 +2,7 @@
  * The test suites, in the order of their priority in CI. See docs/internals/testing.md.
  * A path names a file, or a folder with all that is in it. A test file belongs to the suite that names it by the longest path.
  */
+import { kubernetesSuites } from "./kubernetes-suites.ts";
 import { longSuites } from "./long-suites.ts";
 import { domains, type Suite } from "./suite.ts";
 
@@ -337,6 +338,7 @@ export const suites: readonly Suite[] = [
       "packages/node/src/testing/guest",
     ],
   },
+  ...kubernetesSuites,
   {
     name: "old-releases",
     about: "upgrades that are refused or interrupted, and upgrades from older releases",

@@ -64,6 +64,10 @@ export const tools: readonly Tool[] = [
   { for: "IPMI", unpack: ["ipmitool", "openipmi"], withDependencies: true, folder: "aether-ipmi", path: ["usr/bin"] },
   { for: "DNS", apt: ["bind9-dnsutils"], unpack: ["bind9"], withDependencies: true, folder: "aether-bind9" },
   { for: "Compose files, against Compose itself", conda: "docker-compose", folder: "aether-compose" },
+  { for: "the API server of Kubernetes", unpack: ["etcd-server"], folder: "aether-etcd" },
+  { for: "the operator and the CSI driver", conda: "kubernetes-server", folder: "aether-kubernetes" },
+  { for: "the operator, as kubectl shows it", conda: "kubernetes-client", folder: "aether-kubectl" },
+  { for: "the operator's objects, as Flux compares them", conda: "flux", folder: "aether-flux" },
   { for: "feeds of Consul", conda: "consul", folder: "aether-consul" },
   {
     for: "HAProxy, virtual addresses, ACME and HTTPS_PROXY",

@@ -1,0 +1,78 @@
+/** Keys to work on. A key is there once however often it is added, and never worked on twice at a time. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { log } from "../base/log.ts";
+import { retryMs } from "../base/pause.ts";
+import { hasStatus } from "./client.ts";
+
+/** It may answer with the milliseconds after which it wants the key again. If it throws, it gets it again with a back-off. */
+export type Work = (key: string) => Promise<number | void>;
+
+const retryMaxMs = 30_000;
+
+export class WorkQueue {
+  readonly #waiting = new Set<string>();
+  readonly #running = new Map<string, Promise<void>>();
+  readonly #later = new Map<string, NodeJS.Timeout>();
+  readonly #failures = new Map<string, number>();
+  readonly #name: string;
+  readonly #work: Work;
+  #workers = 0;
+
+  /** It collects keys, and works only after {@link start}. */
+  constructor(name: string, work: Work) {
+    [this.#name, this.#work] = [name, work];
+  }
+
+  add(key: string): void {
+    this.#waiting.add(key);
+    this.#dispatch();
+  }
+
+  start(workers: number): void {
+    this.#workers = workers;
+    this.#dispatch();
+  }
+
+  /** Resolves when the work under way has ended. */
+  async stop(): Promise<void> {
+    this.#workers = 0;
+    await Promise.all(this.#running.values());
+    for (const timer of this.#later.values()) clearTimeout(timer);
+  }
+
+  #dispatch(): void {
+    for (const key of this.#waiting) {
+      if (this.#running.size >= this.#workers) return;
+      if (this.#running.has(key)) continue;
+      this.#waiting.delete(key);
+      clearTimeout(this.#later.get(key));
+      this.#later.delete(key);
+      // Work may add keys, so it begins only when its own is noted as running.
+      this.#running.set(
+        key,
+        Promise.resolve(key).then((own) => this.#run(own)),
+      );
+    }
+  }
+
+  async #run(key: string): Promise<void> {
+    let againMs: number | void;
+    try {
+      againMs = await this.#work(key);
+      this.#failures.delete(key);
+    } catch (error) {
+      const failures = this.#failures.get(key) ?? 0;
+      this.#failures.set(key, failures + 1);
+      againMs = retryMs(failures, retryMaxMs);
+      // A conflict only means that the copy of the object was behind.
+      if (!hasStatus(error, 409)) log("warn", "reconcile-failed", { controller: this.#name, key, error: errorText(error) });
+    }
+    if (typeof againMs === "number")
+      this.#later.set(
+        key,
+        setTimeout(() => this.add(key), againMs),
+      );
+    this.#running.delete(key);
+    this.#dispatch();
+  }
+}
