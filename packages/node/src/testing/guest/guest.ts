@@ -26,6 +26,8 @@ export interface GuestOptions {
   readonly programs?: readonly string[];
   /** Ports of 127.0.0.1 here that also answer at 127.0.0.1 there. */
   readonly ports?: readonly number[];
+  /** Further options of QEMU, such as disks and network cards. */
+  readonly devices?: readonly string[];
 }
 
 const exec = promisify(execFile);
@@ -41,7 +43,7 @@ export function guestObstacle(): string | null {
   return fails("grep -qx ID=debian /etc/os-release") ? "it is not Debian" : null;
 }
 
-export async function bootGuest({ folder, programs = [], ports = [] }: GuestOptions): Promise<Guest> {
+export async function bootGuest({ folder, programs = [], ports = [], devices = [] }: GuestOptions): Promise<Guest> {
   const image = await guestImage();
   const bundles = { bundle: true, platform: "node", format: "esm", entryNames: "[name]" } as const;
   await build({
@@ -54,7 +56,7 @@ export async function bootGuest({ folder, programs = [], ports = [] }: GuestOpti
     banner: { js: 'import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);' },
   });
   await exec("sh", ["-c", "tar -chf .payload *"], { cwd: folder });
-  const qemu = spawn("setpriv", ["--pdeathsig", "KILL", "qemu-system-x86_64", ...machine(image, ports)], {
+  const qemu = spawn("setpriv", ["--pdeathsig", "KILL", "qemu-system-x86_64", ...machine(image, ports), ...devices], {
     cwd: folder,
     stdio: ["pipe", "pipe", "inherit"],
   });
@@ -111,6 +113,9 @@ export async function openZfsArchive(): Promise<string> {
   const [release = ""] = /\d[\w.+-]*-cloud-amd64/.exec(kernel) ?? [];
   return buildOnce(["openzfs.sh"], release, release);
 }
+
+/** drbd-utils and iputils' ping, as an archive to unpack at the guest's root. */
+export const drbdArchive = (): Promise<string> => buildOnce(["drbd.sh"], "", "");
 
 /** Runs the first file with a place in the cache and the argument. The place follows from the files and `version`. */
 async function buildOnce(files: readonly [string, ...string[]], version: string, argument: string): Promise<string> {
