@@ -1,0 +1,107 @@
+/** How a site differs from a profile. Nothing here changes the site: a deviation raises an alert, and shows in the fleet view. */
+import { agents } from "../../cluster/agent/state.ts";
+import { mayVote } from "../../cluster/member/quorum.ts";
+import { joinedMembers, members } from "../../cluster/member/state.ts";
+import { compareVersions } from "../../cluster/upgrade/versions.ts";
+import { signerPolicies } from "../../identity/signature/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { someOf } from "../../monitoring/alert/names.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import type { Adoption } from "./events.ts";
+import type { EdgeProfile } from "./file.ts";
+import { checkSigners } from "./signers.ts";
+import { profileId } from "./state.ts";
+
+export interface Deviation {
+  readonly key: string;
+  readonly text: string;
+}
+
+export const findDeviations = (world: World, profile: EdgeProfile, now: number): readonly Deviation[] => [
+  ...topologyDeviations(world, profile),
+  ...bondDeviations(world, profile, now),
+  ...storageDeviations(world, profile),
+  ...versionDeviations(world, profile),
+];
+
+/** A profile whose signers are withdrawn stays in force: dropping it would open its gates. */
+export function findAdoptedDeviations(world: World, adoption: Adoption, now: number): readonly Deviation[] {
+  const signers = checkSigners(world, adoption, now);
+  const unsigned = "rejected" in signers ? [{ key: "signatures", text: signers.message }] : [];
+  return [...unsigned, ...findDeviations(world, adoption.profile, now)];
+}
+
+const deviationIf = (isSo: boolean, key: string, text: string): readonly Deviation[] => (isSo ? [{ key, text }] : []);
+const deviationOf = (names: readonly string[], key: string, text: string): readonly Deviation[] =>
+  deviationIf(names.length > 0, key, `${text}: ${someOf(names.toSorted(), 3)}`);
+
+function topologyDeviations(world: World, { topology }: EdgeProfile): readonly Deviation[] {
+  const { minNodes = 0, maxNodes = Infinity, minMembers = 0 } = topology;
+  const [nodes, voters] = [world.countBy(agents, "standing", "active"), joinedMembers(world).filter(mayVote).length];
+  return [
+    ...deviationIf(nodes < minNodes, "topology.min_nodes", `the site has ${nodes} of ${minNodes} nodes`),
+    ...deviationIf(nodes > maxNodes, "topology.max_nodes", `the site has ${nodes} nodes, more than ${maxNodes}`),
+    ...deviationIf(voters < minMembers, "topology.min_members", `the site has ${voters} of ${minMembers} voting members`),
+  ];
+}
+
+export const findMissingBonds = (_world: World, _profile: EdgeProfile, _now: number): readonly string[] => [];
+const bondDeviations = (_world: World, _profile: EdgeProfile, _now: number): readonly Deviation[] => [];
+
+function storageDeviations(world: World, { storage: { drivers, minCopies = 1 } }: EdgeProfile): readonly Deviation[] {
+  if (drivers === undefined && minCopies === 1) return [];
+  const kept = [...world.all(volumes)].filter(({ row }) => row.wanted === "kept");
+  const foreign = kept.flatMap(({ id, row }) => (drivers?.includes(row.driver) === false ? id : []));
+  const exposed = kept.flatMap(({ id, row }) =>
+    row.used && !isShared(row.driver) && (row.replica?.copy == null ? 1 : 2) < minCopies ? id : [],
+  );
+  return [
+    ...deviationOf(foreign, "storage.drivers", `volumes of another driver than ${drivers?.join(" or ")}`),
+    ...deviationOf(exposed, "storage.min_copies", `volumes with fewer than ${minCopies} copies`),
+  ];
+}
+
+/** The nodes by the version that their agents report. */
+export function nodesByVersion(world: World): ReadonlyMap<string, readonly string[]> {
+  const reported = world.by(agents, "standing", "active").filter(({ row }) => row.report !== null);
+  const groups = Map.groupBy(reported, ({ row }) => row.report?.state.version ?? "");
+  const sorted = [...groups].toSorted(([a], [b]) => compareVersions(a, b));
+  return new Map(sorted.map(([version, nodes]) => [version, nodes.map(({ id }) => id)]));
+}
+
+function versionDeviations(world: World, { versions: { min, max, uniform = false } }: EdgeProfile): readonly Deviation[] {
+  if ((min ?? max) === undefined && !uniform) return [];
+  const running = [...nodesByVersion(world)];
+  const beyond = (limit: string | undefined, sign: number): readonly string[] =>
+    running.flatMap(([version, nodes]) => (limit !== undefined && sign * compareVersions(version, limit) > 0 ? nodes : []));
+  const all = running.map(([version]) => version);
+  return [
+    ...deviationOf(beyond(min, -1), "versions.min", `nodes older than ${min}`),
+    ...deviationOf(beyond(max, 1), "versions.max", `nodes newer than ${max}`),
+    ...deviationIf(uniform && all.length > 1, "versions.uniform", `the nodes run different versions: ${someOf(all, 3)}`),
+  ];
+}
+
+const wake = () => [profileId];
+
+export const profileDeviation: Condition<Adoption> = {
+  name: "profile-deviation",
+  about: "the site differs from its profile",
+  severity: "warning",
+  // An upgrade, or a new volume's first copy, deviates for a while.
+  forMs: 10 * 60_000,
+  recheckMs: 60_000,
+  cost: (world) => 10 + world.count(agents) + world.count(volumes),
+  wokenBy: Object.fromEntries([agents, members, volumes, signerPolicies].map(({ name }) => [name, wake])),
+  check(row, _id, world, now) {
+    const deviations = findAdoptedDeviations(world, row, now);
+    if (deviations.length === 0) return null;
+    const keys = deviations.map(({ key }) => key);
+    return {
+      summary: `the site differs from profile ${row.profile.name} in ${someOf([...new Set(keys)], 4)}`,
+      next: { when: "to see how", command: "aether site profile show" },
+    };
+  },
+};

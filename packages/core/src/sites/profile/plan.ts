@@ -1,0 +1,88 @@
+/** What adopting a profile would change, or why the site refuses it. */
+import { hash } from "node:crypto";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { nothing, reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { matchesList } from "../../identity/signature/trust.ts";
+import { flattenTable, writeTable } from "../../metal/fleet-file/write.ts";
+import { AdoptSiteProfile } from "./commands.ts";
+import { findDeviations, findMissingBonds } from "./deviations.ts";
+import { SiteProfileAdopted, type Adoption } from "./events.ts";
+import { digestOfProfile, plainProfile, profileFile, readProfile, type EdgeProfile } from "./file.ts";
+import type { ProfilePlan } from "./routes.ts";
+import { checkSigners } from "./signers.ts";
+import { profileId, siteProfiles } from "./state.ts";
+
+type Signed = Pick<Adoption, "text" | "signatures">;
+
+/** `lacks`: what the nodes have answered that they lack, of {@link needsOf}. */
+export function planAdoption(
+  world: World,
+  signed: Signed,
+  lacks: readonly string[],
+  now: number,
+): { readonly profile: EdgeProfile; readonly plan: ProfilePlan } | Rejection {
+  const [profile, before] = [readProfile("the profile", signed.text), world.get(siteProfiles, profileId)?.row];
+  if ("faults" in profile) {
+    const [{ line = 1, message = "", hint = "" } = {}] = profile.faults;
+    return reject("invalid", `line ${line} of the profile: ${message}`, hint);
+  }
+  const signedBy = checkSigners(world, signed, now);
+  if ("rejected" in signedBy) return signedBy;
+  const isAdopted = before?.text === plainProfile(signed.text);
+  const refusal = isAdopted ? null : siteRefusal(world, profile, before?.profile, lacks, now);
+  if (refusal !== null) return refusal;
+  const digest = hash("sha256", `${digestOfProfile(before?.text ?? "")} ${digestOfProfile(signed.text)}`).slice(0, 16);
+  const [changes, deviations] = [compareProfiles(before?.profile, profile), findDeviations(world, profile, now)];
+  return { profile, plan: { name: profile.name, version: profile.version, digest, signedBy, isAdopted, changes, deviations } };
+}
+
+function siteRefusal(
+  world: World,
+  profile: EdgeProfile,
+  before: EdgeProfile | undefined,
+  lacks: readonly string[],
+  now: number,
+): Rejection | null {
+  const [site, { name, version, sites }] = [theCluster(world)?.row.name ?? "", profile];
+  if (sites !== undefined && !matchesList(site, sites.join(",")))
+    return reject("conflict", `profile ${name} is not for ${site}, but for ${sites.join(", ")}`, "check --context");
+  // An old file keeps its signatures for ever. The name does not count, or another profile's old version would be a way back.
+  if (before !== undefined && version <= before.version) {
+    const message = `${site} has version ${before.version} of ${before.name}, and takes only a higher one than that, not ${version}`;
+    return reject("conflict", message, `to go back, sign the earlier content again as version ${before.version + 1}`);
+  }
+  const missing = [...lacks, ...findMissingBonds(world, profile, now)];
+  if (missing.length === 0) return null;
+  const hint = "give the nodes what they lack, or drain one that is away: aether node drain NODE";
+  return reject("conflict", `${site} lacks what profile ${name} needs: ${missing.slice(0, 5).join("; ")}`, hint);
+}
+
+/** What only the nodes can tell, as the needs of a bid. Shared storage cannot be probed without a location. */
+export const needsOf = ({ topology, storage }: EdgeProfile): readonly string[] => [
+  ...(topology.runtimes ?? []),
+  ...(storage.drivers ?? []).flatMap((driver) => (driver === "shared" || driver === "nfs" ? [] : `driver:${driver}`)),
+];
+
+/** By the keys as a file writes them, with values in TOML. */
+function compareProfiles(before: EdgeProfile | undefined, after: EdgeProfile): ProfilePlan["changes"] {
+  const flatten = (profile: EdgeProfile | undefined) =>
+    new Map([...flattenTable(profile === undefined ? {} : writeTable(profileFile, profile, true))].filter(([, v]) => v !== "{}"));
+  const [from, to] = [flatten(before), flatten(after)];
+  return [...new Set([...to.keys(), ...from.keys()])].flatMap((key) =>
+    from.get(key) === to.get(key) ? [] : { key, from: from.get(key) ?? null, to: to.get(key) ?? null },
+  );
+}
+
+export const profileRules = [
+  AdoptSiteProfile.decidedBy((world, { text, signatures, digest, by, lacks }, { at }) => {
+    const planned = planAdoption(world, { text, signatures }, lacks, at);
+    if ("rejected" in planned) return planned;
+    const [{ profile, plan }, before] = [planned, world.get(siteProfiles, profileId)?.row];
+    // The same text with other signatures is how a profile outlives its signer's key.
+    if (plan.isAdopted && before?.signatures.join() === signatures.join()) return nothing;
+    if (!plan.isAdopted && digest !== plan.digest)
+      return reject("stale", `the plan has changed: its digest is ${plan.digest}, not ${digest}`, "read the plan again");
+    return { events: [SiteProfileAdopted.of(profileId, { adoption: { text: plainProfile(text), signatures, profile, by, at } })] };
+  }),
+];
