@@ -9,6 +9,7 @@ import { maintenanceDomain } from "./maintenance/nouns.ts";
 import { metalDomain } from "./metal/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
 import { sitesDomain } from "./sites/nouns.ts";
+import { withSiteGates } from "./sites/profile/gates.ts";
 import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
 import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
@@ -52,7 +53,7 @@ const listed = sortNouns([
   ...domains.flatMap((domain) => domain.nouns).map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
   secretNoun(secretGrants),
   ...operationNouns(operationCatalog),
-]);
+]).map(withSiteGates);
 
 /** For plans of objects, which see to owners themselves: its commands have every other guard. */
 export const objectRegistry: Registry = makeRegistry([...listed, alertRuleNoun(listed)].map(withAdminGuard));

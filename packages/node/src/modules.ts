@@ -7,6 +7,7 @@ import { identityModule } from "./identity/module.ts";
 import { maintenanceModule } from "./maintenance/module.ts";
 import { metalModule } from "./metal/module.ts";
 import { monitoringModule } from "./monitoring/module.ts";
+import { fleetModule } from "./sites/fleet-module.ts";
 import { sitesModule } from "./sites/module.ts";
 import { sourcesModule } from "./sources/module.ts";
 import { storageModule } from "./storage/module.ts";
@@ -20,6 +21,7 @@ export const modules = [
   workloadsModule,
   metalModule,
   maintenanceModule,
+  fleetModule,
   // Modules with `agentEndpoints` stand above this line.
   agentPortModule,
   monitoringModule,

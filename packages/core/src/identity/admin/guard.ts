@@ -22,6 +22,7 @@ import type { World } from "../../kernel/world.ts";
 import { MachineRequestMade } from "../../metal/machine/events.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { OidcProviderSet } from "../login/events.ts";
+import { SiteProfileAdopted } from "../../sites/profile/events.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "../operator/events.ts";
 import { RotationAborted, RotationOverlapEnded, RotationStarted } from "../rotation/events.ts";
 import { SignersRemoved, SignersSet, SubjectExempted, SubjectForgotten } from "../signature/events.ts";
@@ -53,6 +54,8 @@ const acts = new Map([
   on(OidcProviderSet, () => "choose the provider of logins"),
   // A cluster file names the bundle, image and ssh keys of new members, and folders and git hooks on running ones.
   on(ClusterConfigured, () => "apply a cluster file"),
+  // Members adopt signed profiles. An operator's command writes this event only in a restore, which checks no signature.
+  on(SiteProfileAdopted, () => "restore a site's profile"),
   on(InstanceAdopted, () => "name a member's machine"),
   on(AgentLabelled, ({ id, profile }, world) => {
     const isOpened = isOpenLabel(profile.labels) && !isOpenLabel(world.get(agents, id)?.row.profile.labels);

@@ -17,7 +17,7 @@ const noSigners = reject("conflict", "the cluster has no signers", "set them fir
 function decideSet(world: World, { id, policy }: typeof commands.SetSigners.Type, context: DecideContext): Decision {
   const [before, { actor, at }] = [signerPolicyOf(world), context];
   if (isSameJson(before, policy)) return nothing;
-  const signed = [...namespaces, "aether-bundle"];
+  const signed = [...namespaces, "aether-bundle", "aether-profile"];
   const most = Math.max(...signed.map((namespace) => countKeys(policy, namespace, at)));
   if (most < policy.threshold) {
     const message = `the threshold is ${policy.threshold}, but the different keys that may sign now are ${most}`;

@@ -38,6 +38,8 @@ const defaultPauseMs = 100;
 /** For so long an auction that lacks some answers is repeated. */
 const patienceMs = 15_000;
 
+export const noPlacement = (id: string) => reject("not_found", `no placement ${id} is running`, "see: aether workload list");
+
 export function decideMigrate(world: World, command: typeof MigrateInstance.Type): Decision {
   const {
     id,
@@ -50,8 +52,7 @@ export function decideMigrate(world: World, command: typeof MigrateInstance.Type
     keepMs = 0,
   } = command;
   const source = world.get(placements, placement)?.row;
-  if (source === undefined || source.ended !== null)
-    return reject("not_found", `no placement ${placement} is running`, "see: aether workload list");
+  if (source === undefined || source.ended !== null) return noPlacement(placement);
   const limits = { pauseMs, bytesPerSecond, ...(verify === true && { verify }), ...(keepMs > 0 && { keepMs }) };
   const spec: MigrationSpec = { placement, from: source.node, to, cause, limits };
   if (!isSettled(world))

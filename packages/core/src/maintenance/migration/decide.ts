@@ -13,6 +13,7 @@ import { currentGeneration, isSettled } from "../../cluster/generation/state.ts"
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import * as moveEvents from "../../storage/migration/events.ts";
@@ -40,10 +41,15 @@ import { volumesOfPlacement, whyVolumesStay } from "../../workloads/scheduler/mi
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { operations, targetId, targets } from "../operation/state.ts";
-import { decideChoice, decideMigrate } from "./choose.ts";
+import { decideChoice, decideMigrate, noPlacement } from "./choose.ts";
+import { tenantChoiceRefusal } from "./tenants.ts";
 
 export const migrationRules = [
-  MigrateInstance.decidedBy(decideMigrate),
+  MigrateInstance.decidedBy((world, command, context) => {
+    const workload = world.get(placements, command.placement)?.row.workload ?? "";
+    if (!sees(context.actor, world.get(workloads, workload)?.row.spec.tenant)) return noPlacement(command.placement);
+    return tenantChoiceRefusal(world, command, context) ?? decideMigrate(world, command);
+  }),
   ChooseMigrationTarget.decidedBy(decideChoice),
   ReportMigration.decidedBy(decideReceipt),
   ReviewMigration.decidedBy((world, { id }) => {

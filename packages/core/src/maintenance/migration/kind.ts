@@ -27,6 +27,7 @@ import type { OperationEnd } from "../operation/events.ts";
 import { beginning, done, failed, waiting, type Kind, type Step, type StepContext, type Verdict } from "../operation/kind.ts";
 import { operations } from "../operation/state.ts";
 import { describeProgress } from "./progress.ts";
+import { windowFault } from "./tenants.ts";
 
 export const MigrationSpec = Schema.Struct({
   placement: text(128),
@@ -44,8 +45,9 @@ const choose: Step<MigrationSpec> = {
   name: "choose",
   effect: "none",
   deadlineMs: minutes(2),
-  begin({ world, spec }) {
-    const [fault, wait] = [sourceFault(world, spec), whyNoTurn(world, spec.from, "begun") ?? busyVolume(world, spec)];
+  begin({ world, spec, target, now }) {
+    const fault = sourceFault(world, spec) ?? windowFault(world, target.operation, now);
+    const wait = whyNoTurn(world, spec.from, "begun") ?? busyVolume(world, spec);
     return fault !== null ? failed(fault) : wait === null ? beginning() : waiting(wait);
   },
   observe({ world, spec }) {

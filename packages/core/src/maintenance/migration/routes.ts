@@ -6,6 +6,7 @@ import { MigrateInstance, migrateFields } from "../../workloads/migration/comman
 import { Limits, Progress, Route } from "../../workloads/migration/events.ts";
 import { migrationPhases, noDisksDigest } from "../../workloads/migration/protocol.ts";
 import { agreedDigest, instanceOf, migrations } from "../../workloads/migration/state.ts";
+import { maySeeOperation } from "../operation/state.ts";
 
 const Text = Schema.String;
 
@@ -40,6 +41,7 @@ export const migrationRoutes = routeGroup("migrations", "Virtual machines that m
     method: "PUT",
     path: "/v1/migrations/{id}",
     roles: ["operator"],
+    tenants: "own",
     summary: "Start the operation that migrates an instance; the id is 8 hex digits of the caller's choice",
     description: "`/v1/operations/{id}` shows and cancels it.",
     params,
@@ -51,12 +53,13 @@ export const migrationRoutes = routeGroup("migrations", "Virtual machines that m
     method: "GET",
     path: "/v1/migrations/{id}",
     roles: readers,
+    tenants: "own",
     summary: "The nodes, the progress and the pause of a migration whose target is chosen",
     params,
     query: consistency,
     success: MigrationShown,
-    read(world, { params: { id } }) {
-      const row = world.get(migrations, id)?.row;
+    read(world, { params: { id }, caller }) {
+      const row = maySeeOperation(world, caller, id) ? world.get(migrations, id)?.row : undefined;
       if (row === undefined) return reject("not_found", `no migration ${id} has a target`, `see: aether operation show ${id}`);
       const [{ source, target, phase, why, limits }, digest] = [row, agreedDigest(row)];
       return {

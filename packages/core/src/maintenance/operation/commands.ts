@@ -22,7 +22,7 @@ export const resumeFields = {
 export const ApproveOperation = defineCommand({ ...byPerson, type: "ApproveOperation", fields: approveFields });
 export const PauseOperation = defineCommand({ ...byPerson, type: "PauseOperation", fields: pauseFields });
 export const ResumeOperation = defineCommand({ ...byPerson, type: "ResumeOperation", fields: resumeFields });
-export const CancelOperation = defineCommand({ ...byPerson, type: "CancelOperation", fields: {} });
+export const CancelOperation = defineCommand({ ...byPerson, type: "CancelOperation", tenants: "own", fields: {} });
 /** The events for this many targets always fit into one log entry, so one `AdvanceOperation` handles all of its `nodes`. */
 export const changedNodesMax = 100;
 /** Takes every step that is possible now. With `nodes`, it skips the targets on other nodes that only wait for their node's receipt. */

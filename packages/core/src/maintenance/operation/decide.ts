@@ -24,7 +24,17 @@ import { findOperation, kindOf, readOperation, type Catalog, type Operation } fr
 import { holdRefusal } from "./wave-plan.ts";
 import { advance, stopped } from "./runner.ts";
 import { approversOf, secondApproverRefusal } from "./two-people.ts";
-import { evolveTarget, hasFailed, isSettled, operations, targetId, targets, type OperationRow, type TargetRow } from "./state.ts";
+import {
+  evolveTarget,
+  hasFailed,
+  isSettled,
+  maySeeOperation,
+  operations,
+  targetId,
+  targets,
+  type OperationRow,
+  type TargetRow,
+} from "./state.ts";
 
 export const noSuchOperation = (id: string): Rejection =>
   reject("not_found", `there is no operation ${id}`, "see: aether operation list");
@@ -46,7 +56,7 @@ export function operationRules(catalog: Catalog) {
     <C extends Command>(rule: (pass: Pass, command: C, context: DecideContext) => Decision): Decide<C> =>
     (world, command, context) => {
       const operation = findOperation(world, catalog, command.id);
-      if (operation === undefined) return noSuchOperation(command.id);
+      if (operation === undefined || !maySeeOperation(world, context.actor, command.id)) return noSuchOperation(command.id);
       const decision = rule({ world, operation, now: context.at }, command, context);
       const isOwn = world.get(operations, command.id) !== undefined;
       return isOwn || "rejected" in decision ? decision : catalog.adapter.translate(world, operation, decision.events);

@@ -9,23 +9,36 @@ import { findOperation, type Catalog, type Operation } from "./operation.ts";
 import { targetsMax } from "./policy.ts";
 import { operationRoutes, type OperationAnswer, type OperationSummary, type TargetSummary } from "./routes.ts";
 import { advance } from "./runner.ts";
-import { isUnderWay, operations, targetStates, type OperationRow, type TargetRow, type TargetState } from "./state.ts";
+import {
+  isUnderWay,
+  maySeeOperation,
+  operations,
+  targetStates,
+  type OperationRow,
+  type TargetRow,
+  type TargetState,
+} from "./state.ts";
 
 export function serveOperations(catalog: Catalog): RouteGroup {
   const { list, get, target } = operationRoutes.routes;
   const reads = {
-    list: route({ ...list, read: (world, { query }) => ({ operations: listOperations(world, catalog, query.kind) }) }),
+    list: route({
+      ...list,
+      read: (world, { query, caller }) => ({
+        operations: listOperations(world, catalog, query.kind).filter(({ id }) => maySeeOperation(world, caller, id)),
+      }),
+    }),
     get: route({
       ...get,
-      read(world, { params: { id }, query, now }) {
-        const operation = findOperation(world, catalog, id);
+      read(world, { params: { id }, query, now, caller }) {
+        const operation = maySeeOperation(world, caller, id) ? findOperation(world, catalog, id) : undefined;
         return operation === undefined ? noSuchOperation(id) : showOperation({ world, operation, now }, query.limit);
       },
     }),
     target: route({
       ...target,
       read(world, { params: { id, node }, now, caller }) {
-        const operation = findOperation(world, catalog, id);
+        const operation = maySeeOperation(world, caller, id) ? findOperation(world, catalog, id) : undefined;
         if (operation === undefined) return noSuchOperation(id);
         const row = operation.target(node);
         if (row === undefined)

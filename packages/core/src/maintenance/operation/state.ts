@@ -1,5 +1,6 @@
 /** An operation, and each target's part in it (docs/internals/maintenance/operations.md). */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { nodeReboots, reboots } from "../reboot/state.ts";
@@ -250,6 +251,10 @@ export function holderOf(world: World, node: string): string | undefined {
 
 export const activeNodesOf = (world: World, operation: string): readonly string[] =>
   world.by(targets, "state", `${operation}/active`).flatMap(({ row }) => (row.sharesNode === true ? [] : row.node));
+
+/** A tenant's people know only the operations that one of them has started. */
+export const maySeeOperation = (world: World, caller: { readonly name: string }, id: string): boolean =>
+  sees(caller, tenantOf({ name: world.get(operations, id)?.row.requested.by ?? "" }));
 
 export const holderOfThing = (world: World, thing: string): string | undefined => world.by(operations, "holds", thing)[0]?.id;
 

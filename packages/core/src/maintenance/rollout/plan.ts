@@ -10,6 +10,7 @@ import type { Stored, World } from "../../kernel/world.ts";
 import { isFlakeLocked, unlockedFlakeHint } from "../../metal/objects/flake.ts";
 import type { HostDeployment } from "../../metal/objects/host-deployment.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
+import { withBootPolicy } from "../../sites/profile/state.ts";
 import type { OperationRequest } from "../operation/wave-plan.ts";
 import { defaultPolicy, targetsMax, type Policy } from "../operation/policy.ts";
 import { holderOf } from "../operation/state.ts";
@@ -39,6 +40,9 @@ export interface RolloutPlan {
 }
 
 const [defaultSoakMs, defaultAttempts] = [60_000, 3];
+
+const trialTermsOf = (world: World, { attempts = defaultAttempts, confirmWithinMs, rollback }: HostDeployment) =>
+  withBootPolicy(world, { attempts, confirmWithinMs, rollback });
 
 export function findDeployment(world: World, name: string): HostDeployment | Rejection {
   if (featureLevelOf(world) < RolloutStarted.level)
@@ -81,7 +85,7 @@ export function planRollout(world: World, name: string, options: PlanOptions): R
       targets.push({ node: node.id, ...(known.at > 0 && { params: known.at }) });
     }
   }
-  const { confirmWithinMs, rollback, attempts = defaultAttempts } = deployment;
+  const { confirmWithinMs, rollback, attempts } = trialTermsOf(world, deployment);
   const spec: RolloutSpec = {
     deployment: name,
     revision: revisionOf(deployment),
@@ -141,7 +145,7 @@ function subjectOfRollback(world: World, name: string, deployed: System): Subjec
 export function stepForward(
   world: World,
   { id: node, row }: Stored<NodeSystemRow>,
-  { attempts = defaultAttempts }: HostDeployment,
+  deployment: HostDeployment,
   deployed: System,
 ): System | string | null {
   const desired = desiredSystem(world, node, deployed);
@@ -152,6 +156,7 @@ export function stepForward(
   const hasDrifted = ["packages", "bundle"].includes(deployed.driver) && (reportOf(row, deployed)?.driftCount ?? 0) > 0;
   if (runningSystem(world, node, row, deployed)?.id === desired.id && !hasDrifted) return null;
   if (desired.driver === "image" && desired.artifact === undefined) return "the cluster does not have the artifact of its pin";
+  const { attempts } = trialTermsOf(world, deployment);
   if (attemptsAt(row, desired.id) >= attempts && row.trialUntil === null) return "it has used its attempts at this system";
   return agentRefusal(world, node) ?? desired;
 }

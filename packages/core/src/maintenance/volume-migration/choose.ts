@@ -2,10 +2,12 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { MoveRequest, type ChooseVolumeTarget, type MigrateVolume } from "../../storage/migration/commands.ts";
 import { VolumeMigrationBegun } from "../../storage/migration/events.ts";
 import { spareCopyHolders, volumeMigrations } from "../../storage/migration/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
@@ -14,25 +16,36 @@ import { MigrateInstance } from "../../workloads/migration/commands.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { computeReservation, Ledger, sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { portKey } from "../../workloads/spec/needs.ts";
 import { roomFor, storageKey } from "../../workloads/spec/storage.ts";
 import { decideMigrate } from "../migration/choose.ts";
+import { operatorsOnly, tenantChoiceRefusal } from "../migration/tenants.ts";
 import { beginStep, endTarget, type Pass } from "../operation/move-target.ts";
 import { readOperation } from "../operation/operation.ts";
 import { operations, targetId, targets, type TargetRow } from "../operation/state.ts";
 import { startOperation } from "../operation/wave-plan.ts";
 import { copy, volumeMigration, whyWait, type MoveSpec } from "./kind.ts";
-import { planMove, whyNotTarget, type MovePlan } from "./plan.ts";
+import { findOwner, planMove, whyNotTarget, type MovePlan } from "./plan.ts";
 
 const defaultKeepMs = 86_400_000;
 /** For so long an auction that lacks an answer is repeated. */
 const patienceMs = 15_000;
 
-export function decideMove(world: World, command: typeof MigrateVolume.Type): Decision {
+/** Without an instance nothing would hold the volume to its tenant's pools. */
+export function tenantMoveRefusal(world: World, request: MoveRequest, context: Pick<DecideContext, "actor" | "at">) {
+  if (tenantOf(context.actor) === undefined) return null;
+  const volume = world.get(volumes, request.volume);
+  if (volume === undefined || !sees(context.actor, volume.row.tenant)) return noVolume(request.volume);
+  if (findOwner(world, volume).spec === undefined) return operatorsOnly("migrate a volume that no instance has");
+  return tenantChoiceRefusal(world, request, context);
+}
+
+export function decideMove(world: World, command: typeof MigrateVolume.Type, context: DecideContext): Decision {
   const { id, to, bytesPerSecond, keepMs = defaultKeepMs } = command;
   const request = Object.fromEntries(Object.entries(command).filter(([key]) => key in MoveRequest.fields)) as MoveRequest;
-  const plan = planMove(world, request);
+  const plan = tenantMoveRefusal(world, request, context) ?? planMove(world, request);
   if ("rejected" in plan) return plan;
   if (world.get(volumeMigrations, id) !== undefined) return reject("conflict", `migration ${id} exists`, "choose another id");
   if (plan.mode === "live")
@@ -74,10 +87,10 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
 }
 
 /** A raw disk is copied without rsync. The folder of a qcow2 image or of the firmware is not. */
-const copierNeeds = ({ volumes, spec }: MovePlan): readonly string[] =>
+const copierNeeds = ({ volumes: moves, spec }: MovePlan): readonly string[] =>
   spec?.template.vm !== undefined &&
   (spec.template.vm.firmware ?? spec.template.vm.tpm) === undefined &&
-  volumes.every(({ from }) => from.driver !== "qcow2")
+  moves.every(({ from }) => from.driver !== "qcow2")
     ? []
     : ["program:rsync"];
 

@@ -12,6 +12,7 @@ import { isUndecided, moveRoles, type MovePhase, type MoveRole } from "../../sto
 import { spareRole, volumeMigrations, type VolumeMigrationRow } from "../../storage/migration/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
+import { windowFault } from "../migration/tenants.ts";
 import { beginning, done, failed, waiting, type Kind, type Step, type StepContext, type Verdict } from "../operation/kind.ts";
 import { planMove } from "./plan.ts";
 
@@ -51,8 +52,8 @@ const choose: Step<MoveSpec> = {
   name: "choose",
   effect: "none",
   deadlineMs: minutes(10),
-  begin({ world, spec }) {
-    const [fault, wait] = [planFault(world, spec), whyWait(world, spec)];
+  begin({ world, spec, target, now }) {
+    const [fault, wait] = [planFault(world, spec) ?? windowFault(world, target.operation, now), whyWait(world, spec)];
     return fault !== null ? failed(fault) : wait === null ? beginning() : waiting(wait);
   },
   observe({ world, spec }) {

@@ -7,7 +7,9 @@ import { DiscardVolumeSource, MigrateVolume, MoveRequest } from "../../storage/m
 import { Move, Progress } from "../../storage/migration/events.ts";
 import { moveModes, movePhases } from "../../storage/migration/protocol.ts";
 import { keptUntil, volumeMigrations } from "../../storage/migration/state.ts";
+import { maySeeOperation } from "../operation/state.ts";
 import { holdRefusal } from "../operation/wave-plan.ts";
+import { tenantMoveRefusal } from "./choose.ts";
 import { planMove } from "./plan.ts";
 
 const Text = Schema.String;
@@ -59,21 +61,24 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
     method: "GET",
     path: "/v1/volumes/{id}/migration-plan",
     roles: readers,
+    tenants: "own",
     summary: "What a migration of the volume would do, or why it is refused. No node is asked for room",
     params,
     query: { ...consistency, to: queried, driver: queried, location: queried, options: queried, cold: queried },
     success: PlanShown,
-    read(world, { params: { id }, query: { to, driver, location, options, cold } }) {
+    read(world, { params: { id }, query: { to, driver, location, options, cold }, caller, now }) {
       const storage = driver === undefined ? undefined : { driver, location, options };
       const fields = JSON.parse(JSON.stringify({ volume: id, to, storage, cold: cold === "true" })) as MoveRequest;
       const request = MigrateVolume.parse(MigrateVolume.unparsed("00000000", fields));
-      return "rejected" in request ? request : showPlan(world, request);
+      if ("rejected" in request) return request;
+      return tenantMoveRefusal(world, request, { actor: caller, at: now }) ?? showPlan(world, request);
     },
   }),
   start: route({
     method: "PUT",
     path: "/v1/volume-migrations/{id}",
     roles: ["operator"],
+    tenants: "own",
     summary: "Start the operation that migrates a volume; the id is 8 hex digits of the caller's choice",
     description: "`/v1/operations/{id}` shows and cancels it. For a plan with the mode `live`, see `/v1/migrations/{id}`.",
     params,
@@ -85,12 +90,13 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
     method: "GET",
     path: "/v1/volume-migrations/{id}",
     roles: readers,
+    tenants: "own",
     summary: "The nodes, the progress and the checksum of a volume's migration whose target is chosen",
     params,
     query: consistency,
     success: MoveShown,
-    read(world, { params: { id } }) {
-      const row = world.get(volumeMigrations, id)?.row;
+    read(world, { params: { id }, caller }) {
+      const row = maySeeOperation(world, caller, id) ? world.get(volumeMigrations, id)?.row : undefined;
       if (row === undefined) return reject("not_found", `no migration ${id} has a target`, `see: aether operation show ${id}`);
       const { mode, source, target, volumes, phase, why, commit } = row;
       return {

@@ -71,6 +71,14 @@ export function readTables(documents: readonly Document[], tables: Tables) {
   return { found, faults };
 }
 
+/** For a file that is one table, and not objects by name. `value` is undefined after a fault. */
+export function readDocument<A>({ file, tree, positions }: Document, table: Value<A>) {
+  const reader = new FleetReader();
+  const value = reader.value(table, tree, []) as A | undefined;
+  const faults: readonly PlacedFault[] = reader.faults.map(({ path, ...fault }) => ({ file, ...positions.of(path), ...fault }));
+  return { value, faults: faults.toSorted((a, b) => a.line - b.line) };
+}
+
 /** Finds the file and line of a fault that the cluster has found. Null when no file has the object. */
 export function placeFault(documents: readonly Document[], { path, ...fault }: Fault): PlacedFault | null {
   const document = documents.find(({ positions }) => positions.has(path.slice(0, 2)));

@@ -24,8 +24,8 @@ export function planAdoption(
 ): { readonly profile: EdgeProfile; readonly plan: ProfilePlan } | Rejection {
   const [profile, before] = [readProfile("the profile", signed.text), world.get(siteProfiles, profileId)?.row];
   if ("faults" in profile) {
-    const [{ line = 1, message = "", hint = "" } = {}] = profile.faults;
-    return reject("invalid", `line ${line} of the profile: ${message}`, hint);
+    const [fault] = profile.faults;
+    return reject("invalid", `line ${fault?.line} of the profile: ${fault?.message}`, fault?.hint);
   }
   const signedBy = checkSigners(world, signed, now);
   if ("rejected" in signedBy) return signedBy;
@@ -83,6 +83,8 @@ export const profileRules = [
     if (plan.isAdopted && before?.signatures.join() === signatures.join()) return nothing;
     if (!plan.isAdopted && digest !== plan.digest)
       return reject("stale", `the plan has changed: its digest is ${plan.digest}, not ${digest}`, "read the plan again");
-    return { events: [SiteProfileAdopted.of(profileId, { adoption: { text: plainProfile(text), signatures, profile, by, at } })] };
+    return {
+      events: [SiteProfileAdopted.of(profileId, { adoption: { text: plainProfile(text), signatures, profile, by, at } })],
+    };
   }),
 ];

@@ -23,7 +23,9 @@ export function checkSigners(
     const all = forms.map(check);
     return all.find((verdict) => typeof verdict !== "string" || !verdict.endsWith("signed something else")) ?? check(plain);
   });
-  const signers = new Map(verdicts.flatMap((verdict) => (typeof verdict === "string" ? [] : [[verdict.key, verdict.principals]])));
+  const signers = new Map(
+    verdicts.flatMap((verdict) => (typeof verdict === "string" ? [] : [[verdict.key, verdict.principals]])),
+  );
   if (signers.size >= policy.threshold) return [...signers.values()];
   const faults = [...new Set(verdicts.filter((verdict) => typeof verdict === "string"))].slice(0, 3).join("; ");
   return reject(

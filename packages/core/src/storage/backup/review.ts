@@ -9,6 +9,7 @@ import { currentGeneration, generationId, generations, isSettled } from "../../c
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { snapshotPolicyOf } from "../../sites/profile/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { isResponding, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
@@ -211,7 +212,9 @@ function findSchedule(world: World, volume: string, kind: "backup" | "snapshot")
   const [policy, name] = [workload?.spec.backup, declarationOf(world, volume)?.name];
   if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;
   if (row.attachedTo === undefined && entryOfVolume(world, volume) === undefined) return undefined;
-  if (name === undefined || policy?.volumes?.includes(name) === false) return undefined;
+  if (name === undefined) return undefined;
+  if (kind === "snapshot" && policy?.snapshotSchedule === undefined) return snapshotPolicyOf(world)?.snapshotSchedule;
+  if (policy?.volumes?.includes(name) === false) return undefined;
   return kind === "backup" ? policy?.schedule : policy?.snapshotSchedule;
 }
 

@@ -2,6 +2,7 @@
 import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { snapshotPolicyOf } from "../../sites/profile/state.ts";
 import type { JobTask, Snapshot } from "../job/shapes.ts";
 import { asMigrated, volumes } from "../volume/state.ts";
 import { defaultBackupPolicy, type BackupPolicy } from "../../workloads/spec/backup.ts";
@@ -33,7 +34,8 @@ export function resolveBackupPolicy(world: World, volume: string, task?: JobTask
   const own = specOfVolume(world, volume);
   const source = task !== undefined && "from" in task ? specOfVolume(world, task.from) : undefined;
   const isUsable = source?.backup?.repository !== undefined && source.tenant === own?.tenant;
-  return (isUsable ? source : own)?.backup ?? defaultBackupPolicy;
+  const policy = (isUsable ? source : own)?.backup ?? defaultBackupPolicy;
+  return policy.snapshotSchedule === undefined ? { ...policy, ...snapshotPolicyOf(world) } : policy;
 }
 
 /** The snapshots that the volume can use. Snapshots stay on their node when the volume moves to another. */

@@ -23,7 +23,13 @@ export const MoveRequest = Schema.Struct({
 });
 export type MoveRequest = typeof MoveRequest.Type;
 
-export const MigrateVolume = defineCommand({ type: "MigrateVolume", roles: ["operator"], id, fields: MoveRequest.fields });
+export const MigrateVolume = defineCommand({
+  type: "MigrateVolume",
+  roles: ["operator"],
+  tenants: "own",
+  id,
+  fields: MoveRequest.fields,
+});
 
 export const ChooseVolumeTarget = defineCommand({
   type: "ChooseVolumeTarget",

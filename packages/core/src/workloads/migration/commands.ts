@@ -25,6 +25,7 @@ export const migrateFields = {
 export const MigrateInstance = defineCommand({
   type: "MigrateInstance",
   roles: ["operator", "member"],
+  tenants: "own",
   id,
   fields: { ...migrateFields, cause: Schema.optional(Cause), keepMs: Schema.optional(KeepMs) },
 });

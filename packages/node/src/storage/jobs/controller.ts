@@ -8,6 +8,7 @@ import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller
 import type { World } from "@aether/core/internal/kernel/world";
 import { migrations } from "@aether/core/internal/workloads/migration/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
+import { siteProfiles } from "@aether/core/internal/sites/profile/state";
 import { planDispatch, buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { dropEveryMs, lowPoolsOf } from "@aether/core/internal/storage/backup/low-pools";
 import { reviewVolume } from "@aether/core/internal/storage/backup/review";
@@ -27,7 +28,7 @@ const askingMax = 8;
 
 export const volumeJobController = (ports: AuctionPorts): NodeController => ({
   name: "volume-jobs",
-  watches: [volumeJobs, catalogs, volumes, workloads, placements, agents, fences, generations, migrations].map(
+  watches: [volumeJobs, catalogs, volumes, workloads, placements, agents, fences, generations, migrations, siteProfiles].map(
     ({ name }) => name,
   ),
   start: (context) => new VolumeJobs(context, ports),
@@ -90,7 +91,7 @@ class VolumeJobs implements Reconciler {
     const world = this.#world;
     const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
     const ofJobs = (jobs: Iterable<VolumeJob>) => Array.from(jobs, ({ row }) => row.volume);
-    if (wakeup.sweep || changed(generations).length > 0)
+    if (wakeup.sweep || changed(generations).length + changed(siteProfiles).length > 0)
       return [
         ...[...world.all(volumes), ...world.all(catalogs)].map(({ id }) => id),
         ...ofJobs(world.all(volumeJobs)),

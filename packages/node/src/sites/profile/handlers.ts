@@ -1,0 +1,64 @@
+/** Plans and adopts a profile. The nodes are asked for their capabilities each time, as in an auction. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import { AdoptSiteProfile } from "@aether/core/internal/sites/profile/commands";
+import type { Adoption } from "@aether/core/internal/sites/profile/events";
+import { needsOf, planAdoption } from "@aether/core/internal/sites/profile/plan";
+import { siteProfileRoutes } from "@aether/core/internal/sites/profile/routes";
+import { profileId } from "@aether/core/internal/sites/profile/state";
+import { isBidAnswer } from "@aether/core/internal/workloads/bid/answer";
+import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
+import { readPoint, submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { handle, type Handler } from "../../cluster/server/handler.ts";
+import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
+import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
+
+type Parts = OperationDeps & Pick<AuctionPorts, "askAgents"> & { readonly clock: () => number };
+
+const { plan, adopt } = siteProfileRoutes.routes;
+const [answerMs, askAgainMs, rounds] = [1_500, 500, 3];
+
+export const profileHandlers: readonly Handler<Parts>[] = [
+  handle(plan, async (p: Parts, { payload }) => {
+    const lacks = await findLacks(p, payload);
+    const planned = "rejected" in lacks ? lacks : planAdoption(p.store.world, payload, lacks, p.clock());
+    return "rejected" in planned ? planned : planned.plan;
+  }),
+  handle(adopt, async (p: Parts, { payload, caller }) => {
+    const lacks = await findLacks(p, payload);
+    if ("rejected" in lacks) return lacks;
+    const asked = { caller: { name: p.node, role: "member" }, requestKey: null, ifMatch: null } as const;
+    return submitCommand(p, asked, AdoptSiteProfile.unparsed(profileId, { ...payload, by: caller.name, lacks }));
+  }),
+];
+
+/** Nodes probe only for a profile that is signed. */
+async function findLacks(p: Parts, signed: Pick<Adoption, "text" | "signatures">) {
+  const index = await readPoint(p, "linearizable");
+  const planned = typeof index === "number" ? planAdoption(p.store.world, signed, [], p.clock()) : index;
+  if ("rejected" in planned) return planned;
+  const needs = planned.plan.isAdopted ? [] : needsOf(planned.profile);
+  let lacks = needs.length === 0 ? [] : await askNodes(p, needs);
+  // A probe that is slower than a bid goes on, and its result is kept for the next one.
+  for (let round = 1; round < rounds && lacks.length > 0; round++) lacks = await sleep(askAgainMs).then(() => askNodes(p, needs));
+  return lacks.slice(0, 16).map((lack) => lack.slice(0, 400));
+}
+
+const nodesOnDuty = (world: World): readonly string[] =>
+  world.by(agents, "standing", "active").flatMap(({ id, row }) => (row.duty === "on-duty" ? id : []));
+
+/** A node that does not answer has not shown the capability. */
+async function askNodes({ store: { world }, askAgents }: Parts, needs: readonly string[]): Promise<readonly string[]> {
+  const [names, pool] = [nodesOnDuty(world), "default"];
+  if (names.length === 0) return ["no node is on duty"];
+  const requests = [{ pool, reservation: noReservation, needs }];
+  const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(world, pool) }, requests };
+  const replies = await askAgents({ names, topic: bidTopic, body, withinMs: answerMs });
+  const answers = new Map(replies.map((reply) => [reply.name, reply.body]));
+  return names.flatMap((name) => {
+    const answer = answers.get(name);
+    if (!isBidAnswer(answer)) return `${name} does not answer`;
+    return Object.entries(answer.lacks).map(([need, why]) => `${name} lacks ${need.replace(":", " ")} (${why})`);
+  });
+}
