@@ -426,6 +426,7 @@ const entries = [
   ["SubjectForgotten", { noun: "signature", times: [] }],
   ["SignersSet", { noun: "signers", times: [] }],
   ["SignersRemoved", { noun: "signers", times: [] }],
+  ["SiteProfileAdopted", { noun: "site-profile", times: [] }],
   ["VmAddressHeld", { noun: "vm-address-hold", times: [] }],
   ["VmAddressHoldEnded", { noun: "vm-address-hold", times: [] }],
   ["VmNetworkSet", { noun: "vm-network", times: [] }],

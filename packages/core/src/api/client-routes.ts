@@ -374,6 +374,12 @@ export const clientRoutes = {
     set: "PUT /v1/signers",
     remove: "DELETE /v1/signers",
   },
+  siteProfile: {
+    get: "GET /v1/site/profile",
+    plan: "POST /v1/site/profile/plan",
+    adopt: "PUT /v1/site/profile",
+    gates: "GET /v1/site/gates",
+  },
   vmNetworks: {
     list: "GET /v1/vm-networks",
     get: "GET /v1/vm-networks/{name}",
@@ -520,6 +526,7 @@ export interface DeclaredGroups {
   rollouts: typeof import("../maintenance/rollout/routes.ts").rolloutRoutes;
   signatures: typeof import("../identity/signature/routes.ts").signatureRoutes;
   signers: typeof import("../identity/signature/routes.ts").signerRoutes;
+  siteProfile: typeof import("../sites/profile/routes.ts").siteProfileRoutes;
   vmNetworks: typeof import("../workloads/network/routes.ts").vmNetworkRoutes;
   vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;
   volumeMigrations: typeof import("../maintenance/volume-migration/routes.ts").volumeMigrationRoutes;
