@@ -23,7 +23,7 @@ export const siteProfile = defineNoun({
     // A restore would otherwise be a way back to an older version. Its signers may have changed since, so it needs an admin instead.
     restore: (id, now, wanted) =>
       now !== undefined || id !== profileId
-        ? "a profile is not changed by a restore: aether site profile adopt FILE does it"
+        ? "a restore does not change a profile; see: aether site profile adopt --help"
         : decoded(Adoption, wanted, (adoption) => [SiteProfileAdopted.of(id, { adoption })]),
   },
 });

@@ -6,6 +6,10 @@ import type { World } from "../../kernel/world.ts";
 import type { Adoption } from "./events.ts";
 import { plainProfile, profileNamespace } from "./file.ts";
 
+/** ssh-keygen signs a file's bytes, and on Windows these have other line ends, and perhaps a byte order mark. */
+export const signedForms = (plain: string): readonly string[] =>
+  [plain, plain.replaceAll("\n", "\r\n")].flatMap((form) => [form, `\uFEFF${form}`]);
+
 /** The principals who have signed it, if they are enough at `now`. */
 export function checkSigners(
   world: World,
@@ -15,12 +19,10 @@ export function checkSigners(
   const policy = signerPolicyOf(world);
   if (policy === null)
     return reject("conflict", "a profile must be signed, and this site has no signers", "first: aether cluster signer set FILE");
-  // ssh-keygen signs a file's bytes, and on Windows these have other line ends, and perhaps a byte order mark.
   const plain = plainProfile(text);
-  const forms = [plain, plain.replaceAll("\n", "\r\n")].flatMap((form) => [form, `\uFEFF${form}`]);
   const verdicts = signatures.map((signature) => {
     const check = (form: string) => checkSignature(policy, profileNamespace, form, signature, now);
-    const all = forms.map(check);
+    const all = signedForms(plain).map(check);
     return all.find((verdict) => typeof verdict !== "string" || !verdict.endsWith("signed something else")) ?? check(plain);
   });
   const signers = new Map(

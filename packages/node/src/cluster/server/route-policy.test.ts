@@ -54,7 +54,8 @@ describe("role × route", () => {
         "tenants: list get; workloads: list usage get volumes volume; " +
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
-        "applications: list get; scaling: get model; deployments: list get traffic; vmSnapshots: list; " +
+        "applications: list get; scaling: get model; deployments: list get traffic; " +
+        "migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "owners: list; objects: list get; log: history auction",
     );
     expect(open("operator")).toBe(
@@ -65,7 +66,9 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
         "deployments: list get traffic promote pause resume rollback complete; " +
-        "vmSnapshots: list take remove revert clone; owners: list remove; objects: list get; plans: make apply; log: history auction",
+        "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
+        "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
+        "owners: list remove; objects: list get; plans: make apply; log: history auction",
     );
   });
 

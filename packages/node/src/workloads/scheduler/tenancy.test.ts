@@ -89,7 +89,11 @@ describe("a tenant's people", () => {
     m.apply([
       OwnerSet.of("workload/web", { owner: "ci", tenant: ("tenant" in owner ? owner.tenant : null) ?? null, onDrift: "record" }),
     ]);
+    m.must("RestartMembers", "0000000a", { nodes: ["n1"], withinMs: 60_000 });
     const ids: Record<string, string> = {
+      operation: "0000000a",
+      MigrateInstance: "0000000b",
+      MigrateVolume: "0000000b",
       ownership: "workload/web",
       workload: "web",
       volume: "web.0.data",
@@ -103,6 +107,8 @@ describe("a tenant's people", () => {
       deployment: "api.1",
     };
     const fields: Record<string, object> = {
+      MigrateInstance: { placement: m.world.by(placements, "workload", "web")[0]!.id },
+      MigrateVolume: { volume: "web.0.data" },
       PromoteVolume: { maxLossMs: 0 },
       RequestVolumeJob: { task: { kind: "snapshot" } },
       AttachVolume: { instance: "web.0" },
