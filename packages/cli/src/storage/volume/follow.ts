@@ -12,13 +12,16 @@ interface Goal {
   readonly isReached: (volume: VolumeShown) => boolean;
 }
 
+const copyText = ({ standalone }: VolumeShown): string | undefined =>
+  standalone?.origin?.state === "copying" ? `the snapshot is being copied; see: aether volume job list ${standalone.origin.volume}` : undefined;
+
 /** Resolves with the volume when it has reached the goal, or at once with `--detach`. Each new reason for a delay is printed. */
 export function followVolume(api: Api, call: Invocation, shell: Shell, id: string, goal: Goal): Promise<VolumeShown> {
   let told: string | undefined;
   return waitFor({ ...goal, withinMs: call.duration("timeout") ?? goal.withinMs, everyMs: 200 }, async () => {
     const volume = await requireVolume(api, id);
     if (call.switched("detach") || goal.isReached(volume)) return { ready: volume };
-    const why = volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? undefined;
+    const why = volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? copyText(volume);
     if (why !== undefined && why !== told) shell.err(`waiting: ${(told = why)}\n`);
     return { waiting: why ?? "its node has not confirmed it" };
   });

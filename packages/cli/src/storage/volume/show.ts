@@ -16,6 +16,7 @@ export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const volume = await requireVolume(api, call.arg("volume"));
     const { id, node, driver, sizeBytes, tenant, replication, promoted, leftovers } = volume;
+    const { growingTo, origin } = volume.standalone ?? {};
     const backup = (await readCatalogs(api, id)).get(id) ?? null;
     const facts = factLines({
       volume: id,
@@ -33,7 +34,8 @@ export const run: Run = (call, shell) =>
       location: volume.location ?? "",
       writer: volume.workload ?? "",
       readers: volume.readers?.join(", ") ?? "",
-      size: bytesText(sizeBytes),
+      size: `${bytesText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
+      from: origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",
       ...(replication && replicationFacts(id, replication)),
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,

@@ -13,6 +13,7 @@ export const standaloneVolumeCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether volume create scratch --size 10GiB", about: "on the node of its first user" },
       { line: "aether volume create archive --size 1TiB --driver zfs --node a1", about: "reserves the room now" },
+      { line: "aether volume create copy --size 10GiB --from scratch@before", about: "with the data of a snapshot" },
     ],
     args: [{ name: "name", about: "lower-case letters, digits and hyphens" }],
     flags: [
@@ -21,12 +22,23 @@ export const standaloneVolumeCommands: readonly CommandSpec[] = [
       { ...text("node", "NODE", "where it is kept (default: the node of its first user)"), completion: "node" },
       text("location", "PLACE", "for folder and qcow2, a folder of the node; for nfs, SERVER:/EXPORT"),
       text("options", "OPTIONS", "for nfs: mount options"),
+      text("from", "VOLUME@SNAPSHOT", "copy this snapshot of a standalone volume, on its storage and node"),
       text("tenant", "TENANT", "whose it is"),
       detach,
-      timeout("how long to wait for its node (default 30s)"),
+      timeout("how long to wait for its node (default 30s), or for the copy (default 1h)"),
     ],
     outputs: tableAndJson,
     load: () => import("./create.ts"),
+  },
+  {
+    path: ["volume", "grow"],
+    summary: "Make a standalone volume larger, also while it is attached",
+    about: "A running guest sees the new size at once. Growing the file system on the disk is up to the guest.",
+    examples: [{ line: "aether volume grow scratch --size 20GiB", about: "" }],
+    args: [volume],
+    flags: [text("size", "SIZE", "the new size; required"), detach, timeout("how long to wait for the room (default 2m)")],
+    outputs: tableAndJson,
+    load: () => import("./grow.ts"),
   },
   {
     path: ["volume", "attach"],

@@ -23,12 +23,13 @@ import { specRefusal } from "../../workloads/tenant/policy.ts";
 import * as commands from "../job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../job/events.ts";
 import { snapshotsMax } from "../job/limits.ts";
-import type { JobTask, Outcome } from "../job/shapes.ts";
+import type { JobTask, Outcome, Snapshot } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { endBlankJob, isBlankVolume, listSnapshotsOn } from "./blank-snapshots.ts";
 import { award, planDispatch, isTooOld } from "./dispatch.ts";
 import * as events from "./events.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -65,8 +66,9 @@ export const volumeJobRules = [
       (!isResponding(world, row.node) || (replacesData(task) && row.task.kind === "verify"));
     const job = jobId(id, context.bits);
     const cancelled = replacesData(task) || task.kind === "list" ? open.filter(isInTheWay) : [];
+    const requested = [request(world, job, task), ...endBlankJob(world, id, job, task, context.at)];
     return {
-      events: [...cancelled.map((each) => VolumeJobCancelOrdered.of(each.id, {})), request(world, job, task)],
+      events: [...cancelled.map((each) => VolumeJobCancelOrdered.of(each.id, {})), ...requested],
       answer: { job },
     };
   }),
@@ -126,7 +128,7 @@ export function queueRefusal(world: World, id: string, task: JobTask): Rejection
 
 /** Refuses for one volume what only goes for all disks of a machine. */
 function wholeMachineRefusal(world: World, id: string, task: JobTask): Rejection | null {
-  if (task.kind === "clone") return reject("invalid", "only a whole machine is cloned", "see: aether workload clone --help");
+  if (task.kind === "clone") return reject("invalid", "a clone comes with its machine or volume", "see: aether workload clone --help");
   if (task.kind !== "remove-snapshot") return null;
   const whole = world
     .by(vmSnapshots, "volume", id)
@@ -171,10 +173,13 @@ function dataRefusal(world: World, id: string, task: JobTask): Rejection | null 
     isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`,
   ];
   if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
-  if (!row.used) return reject("conflict", `volume ${id} has no data yet`, `see: aether ${user}`);
+  const needsNoData = task.kind === "snapshot" ? isBlankVolume(world, id) : task.kind === "remove-snapshot" && isStandalone(id);
+  if (!row.used && !needsNoData) return reject("conflict", `volume ${id} has no data yet`, `see: aether ${user}`);
   if (task.kind === "backup") return null;
   const [snapshots, hint] = [listSnapshots(world, id), `see: aether volume backup list ${id}`];
   const exists = snapshots.some(({ name }) => "name" in task && name === task.name);
+  if (task.kind === "rollback" && snapshots.some(({ name, blank }) => blank && name === task.name))
+    return reject("conflict", `${id} had no data when ${task.name} was taken`, "make a new volume instead");
   if (task.kind !== "snapshot") return exists ? null : reject("not_found", `${id} has no such snapshot`, hint);
   if (exists || jobsOf(world, id).some((job) => isOpen(job.row) && "name" in job.row.task && job.row.task.name === task.name))
     return reject("conflict", `${id} has a snapshot ${task.name} already`, "choose another name");
@@ -254,11 +259,10 @@ function endingEvents(world: World, ended: VolumeJob, outcome: Outcome, bits: st
   if (row.vm !== undefined) return recorded;
   if (snapshots !== undefined) {
     const known = listSnapshots(world, volume).filter(({ name }) => name !== snapshot?.name);
-    const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];
-    const present = all.filter(({ name }) => snapshots.includes(name)).slice(-snapshotsMax);
-    recorded.push(
-      events.VolumeSnapshotsListed.of(volume, { node: isShared(order?.driver ?? "") ? null : row.node, snapshots: present }),
-    );
+    const size = order !== null && isStandalone(volume) ? { sizeBytes: order.sizeBytes } : {};
+    const all: readonly Snapshot[] = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null, ...size }] : [])];
+    const present = all.filter(({ name, blank }) => blank === true || snapshots.includes(name)).slice(-snapshotsMax);
+    recorded.push(listSnapshotsOn(volume, isShared(order?.driver ?? "") ? null : row.node, present));
   }
   if (location === undefined) return recorded;
   if (backups !== undefined && (task.kind !== "list" || task.from === volume))

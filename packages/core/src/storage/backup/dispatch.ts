@@ -18,7 +18,7 @@ import { migratedEntries } from "../../workloads/scheduler/volume-claims.ts";
 import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
-import { parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { copyTargetsOf, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf } from "../../workloads/spec/backup.ts";
 import { requiredCapabilities } from "../../workloads/spec/needs.ts";
@@ -118,7 +118,7 @@ export function orderOn(world: World, { id, row: { volume, task, dueAt, vm } }: 
     ...(root !== undefined && { root }),
     // The oldest scheduled snapshots, which make room for the one that this job takes.
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
-    ...(vm && { disks: diskTermsOf(world, vm.disks) }),
+    ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
   };
   return VolumeJobOrdered.of(id, { terms });
 }

@@ -17,7 +17,7 @@ import * as jobEvents from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
-import { isOpen, parentOf, replacedBy, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { copyTargetsOf, isOpen, parentOf, replacedBy, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
@@ -117,6 +117,10 @@ function volumeFault(world: World, job: VolumeJob): string | null {
     return order !== null && order.driver !== declared.driver ? "the volume's driver has changed" : null;
   }
   if (!needsData(task)) return null;
+  for (const into of copyTargetsOf(task)) {
+    const target = world.get(volumes, into)?.row;
+    if (target?.wanted !== "kept" || (target.created ?? 0) > requested.index) return `${into} is removed`;
+  }
   if (row?.wanted !== "kept") return `${volume} is removed`;
   if (order === null && findCandidate(world, row.node) === undefined)
     return `${volume} is on ${row.node}, which is no node any more`;

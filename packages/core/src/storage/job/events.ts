@@ -34,7 +34,7 @@ export const Terms = Schema.Struct({
   root: Schema.optionalKey(Root),
   /** Snapshots to delete once the new one is taken. */
   expired: listOf(SnapshotName, snapshotsMax),
-  /** Of a job on a whole machine, in the order of its `disks`. Feature level 6. */
+  /** Of a job on a whole machine, in the order of its `disks`; or the volume that a clone goes `into`. Feature level 6. */
   disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), 8)),
 });
 export type Terms = typeof Terms.Type;

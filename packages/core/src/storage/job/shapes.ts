@@ -17,8 +17,8 @@ export const JobTask = Schema.Union([
   Schema.Struct({ kind: kind("snapshot"), name: optional(SnapshotName) }),
   Schema.Struct({ kind: kind("remove-snapshot"), name: SnapshotName }),
   Schema.Struct({ kind: kind("rollback"), name: SnapshotName }),
-  /** Of a whole machine, from this snapshot. Feature level 6. */
-  Schema.Struct({ kind: kind("clone"), name: SnapshotName }),
+  /** From this snapshot: of a whole machine, or `into` a standalone volume. Feature level 6. */
+  Schema.Struct({ kind: kind("clone"), name: SnapshotName, into: optional(VolumeId) }),
   Schema.Struct({ kind: kind("backup") }),
   /**
    * With `upkeep`, the job follows a backup, reads back the policy's `verifyPercent`, and applies the retention rules. Without, it reads
@@ -70,7 +70,15 @@ export const Backup = Schema.Struct({
 });
 export type Backup = typeof Backup.Type;
 
-export const Snapshot = Schema.Struct({ name: SnapshotName, at: Timestamp, consistency: Consistency, scheduled: Schema.Boolean });
+export const Snapshot = Schema.Struct({
+  name: SnapshotName,
+  at: Timestamp,
+  consistency: Consistency,
+  scheduled: Schema.Boolean,
+  /** These two are of a standalone volume. `blank`: it had no data yet, and no node has the snapshot. Feature level 6. */
+  sizeBytes: optional(Index),
+  blank: optional(Schema.Literal(true)),
+});
 export type Snapshot = typeof Snapshot.Type;
 
 export const Progress = Schema.Struct({ step: text(100), doneBytes: optional(Index), totalBytes: optional(Index) });

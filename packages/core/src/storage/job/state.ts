@@ -34,13 +34,16 @@ export const isOpen = ({ endedAt }: VolumeJobRow): boolean => endedAt === null;
 export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
 export const replacesData = ({ kind }: JobTask): boolean => kind === "restore" || kind === "rollback";
 
+/** The standalone volume that the job fills, or none. */
+export const copyTargetsOf = (task: JobTask): readonly string[] => ("into" in task && task.into !== undefined ? [task.into] : []);
+
 /** The volumes whose data the job replaces, or makes. */
 export const replacedBy = ({ volume, task, vm }: VolumeJobRow): readonly string[] =>
-  vm?.clone?.disks ?? (replacesData(task) ? (vm?.disks ?? [volume]) : []);
+  vm?.clone?.disks ?? (replacesData(task) ? (vm?.disks ?? [volume]) : copyTargetsOf(task));
 
 /** It holds all of these while it is open. */
-export const volumesOfJob = ({ volume, vm }: VolumeJobRow): readonly string[] =>
-  vm === undefined ? [volume] : [...vm.disks, ...(vm.clone?.disks ?? [])];
+export const volumesOfJob = ({ volume, task, vm }: VolumeJobRow): readonly string[] =>
+  vm === undefined ? [volume, ...copyTargetsOf(task)] : [...vm.disks, ...(vm.clone?.disks ?? [])];
 
 /** A machine's volumes may have other names than the machine. */
 export const stemsOfJob = (row: VolumeJobRow): readonly string[] => [
@@ -71,7 +74,7 @@ export const mustStopForRestore = (world: World, instance: string): boolean =>
 
 /** The source of a clone runs on. */
 const writesTo = (row: VolumeJobRow, instance: string): boolean =>
-  replacesData(row.task) || row.vm?.clone?.disks.some((id) => parentOf(id) === instance) === true;
+  replacesData(row.task) || replacedBy(row).some((id) => parentOf(id) === instance);
 
 export function evolveVolumeJob(
   row: VolumeJobRow | undefined,

@@ -13,7 +13,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   key: jobsInView,
   to: { index: "view" },
   // An older agent would work on the first disk of a machine alone.
-  needs: ({ vm }) => (vm === undefined ? VolumeJobOrdered.level : 6),
+  needs: ({ vm, task }) => (vm === undefined && task.kind !== "clone" ? VolumeJobOrdered.level : 6),
   render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm }, level, world): JobOrder | undefined =>
     order === null || world.get(agents, order.node)?.row.incarnation !== order.incarnation
       ? undefined

@@ -24,7 +24,7 @@ import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { restoreOf } from "../job/state.ts";
 import { AttachVolume, DetachVolume } from "./commands.ts";
 import { VolumeAttachOrdered, VolumeDetachOrdered } from "./events.ts";
-import { unbound, volumes, volumesOf, writerOf, type Volume } from "./state.ts";
+import { lacksOrigin, unbound, volumes, volumesOf, writerOf, type Volume } from "./state.ts";
 
 export const attachmentRules = [
   AttachVolume.decidedBy((world, { id, instance }, context) => {
@@ -66,7 +66,7 @@ export function busyRefusal(world: World, id: string, instance: string | undefin
   return restore === undefined ? null : reject("conflict", `${id} is being restored`, `see: aether volume job list ${id}`);
 }
 
-function findVolume(world: World, id: string, context: DecideContext): Volume | Rejection {
+export function findVolume(world: World, id: string, context: DecideContext): Volume | Rejection {
   const volume = world.get(volumes, id);
   if (volume !== undefined && sees(context.actor, volume.row.tenant)) return actorRefusal(world, context) ?? volume;
   return noVolume(id);
@@ -75,6 +75,7 @@ function findVolume(world: World, id: string, context: DecideContext): Volume | 
 function machineRefusal(world: World, { id, row }: Volume, workload: Workload, instance: string): Rejection | null {
   const [{ spec, wanted }, show] = [workload.row, `see: aether workload show ${workload.id}`];
   if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "see: aether volume list");
+  if (lacksOrigin(row)) return reject("conflict", `${id} does not hold its snapshot's data`, `see: aether volume show ${id}`);
   const slot = instance.slice(workload.id.length + 1);
   if (wanted === "purged" || String(Number(slot)) !== slot || Number(slot) >= spec.replicas)
     return reject("not_found", `there is no instance ${instance}`, show);

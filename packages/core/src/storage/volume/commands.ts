@@ -4,7 +4,7 @@ import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { between, Index, NodeName, text } from "../../kernel/fields.ts";
 import { MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
-import { Copy, Fault, Folders, InstanceName, PromotionEpoch } from "./events.ts";
+import { Copy, Fault, Folders, InstanceName, Origin, PromotionEpoch } from "./events.ts";
 
 const Failed = Schema.Struct({ fault: Fault });
 /** A node's report that it has carried out the order with this index. `unpacked` is the replica's result of a promotion. */
@@ -55,8 +55,13 @@ export const ChooseVolumeNode = defineCommand({
 
 const own = { roles: ["operator"], tenants: "own", id: Name } as const;
 
+export const growFields = { sizeBytes: between(2 ** 20, 2 ** 50) };
+/** Its present size takes back an order that waits. */
+export const GrowVolume = defineCommand({ ...own, type: "GrowVolume", fields: growFields });
 export const createFields = {
-  sizeBytes: between(2 ** 20, 2 ** 50),
+  ...growFields,
+  /** It begins as a copy of this snapshot, on the storage and the node of that. */
+  from: Schema.optionalKey(Origin),
   /** Default: folder. */
   driver: Schema.optionalKey(VolumeDriver),
   location: Schema.optionalKey(VolumeLocation),

@@ -10,13 +10,14 @@ import { poolOf } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
-import { storageKey, type Storage } from "../../workloads/spec/storage.ts";
+import { isShared, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 import { locationFaults } from "../../workloads/spec/volume-rules.ts";
 import { storageRefusal } from "../../workloads/tenant/policy.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { allCopyHolders } from "../migration/state.ts";
 import { CreateVolume } from "./commands.ts";
-import { VolumeCreated, VolumeLocated } from "./events.ts";
+import { VolumeCreated, VolumeLocated, VolumeOriginSet } from "./events.ts";
+import { findSnapshot } from "./origin.ts";
 import { volumes, type Volume } from "./state.ts";
 
 const standaloneMax = { inCluster: 100_000, ofTenant: 1_000 };
@@ -24,8 +25,14 @@ const standaloneMax = { inCluster: 100_000, ofTenant: 1_000 };
 type Asked = Omit<typeof CreateVolume.Type, "driver"> & Storage;
 
 export const createRule = CreateVolume.decidedBy((world, command, context) => {
-  const [{ actor }, asked] = [context, { driver: "folder", ...command } satisfies Asked];
-  const { id, driver, sizeBytes, location, options, node, tenant = tenantOf(actor) ?? null } = asked;
+  const { actor } = context;
+  const { from, tenant = tenantOf(actor) ?? null } = command;
+  const snapshot = from && findSnapshot(world, from, tenant);
+  // A repetition may come after the snapshot is removed.
+  const model = from && (world.get(volumes, command.id)?.row ?? snapshot?.source);
+  const home = snapshot?.isBlank === false && !isShared(snapshot.source.driver) ? { node: snapshot.source.node } : {};
+  const asked: Asked = { driver: "folder", ...(model?.tenant === tenant && storageOf(model)), ...home, ...command };
+  const { id, driver, sizeBytes, location, options, node } = asked;
   if (featureLevelOf(world) < VolumeCreated.level)
     return reject("feature_level", "standalone volumes need feature level 6", "see: aether cluster upgrade --help");
   if (!sees(actor, tenant)) return reject("forbidden", `${actor.name} may not act for tenant ${tenant}`, "leave the tenant out");
@@ -40,9 +47,24 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   if (node !== undefined && host === undefined)
     return reject("not_found", `there is no node ${node} with an agent`, "see: aether node list");
   const located = location === undefined ? [] : [VolumeLocated.of(id, { location, ...(options !== undefined && { options }) })];
-  const created = VolumeCreated.of(id, { driver, sizeBytes, tenant, requestedNode: node ?? null });
-  return limitRefusal(world, tenant, sizeBytes) ?? { events: [created, ...located] };
+  const requestedNode = node ?? (snapshot?.isBlank === false ? snapshot.source.node : null);
+  const created = VolumeCreated.of(id, { driver, sizeBytes, tenant, requestedNode });
+  const origin = from === undefined ? [] : [VolumeOriginSet.of(id, { ...from, blank: snapshot?.isBlank === true })];
+  return originRefusal(asked, snapshot) ?? limitRefusal(world, tenant, sizeBytes) ?? { events: [created, ...located, ...origin] };
 });
+
+function originRefusal(asked: Asked, snapshot: ReturnType<typeof findSnapshot>): Rejection | null {
+  const { from } = asked;
+  if (from === undefined) return null;
+  if (snapshot === undefined)
+    return reject("not_found", `${from.volume} has no snapshot ${from.snapshot}`, `see: aether volume backup list ${from.volume}`);
+  const { source, sizeBytes, isBlank } = snapshot;
+  if (asked.sizeBytes < sizeBytes) return reject("invalid", `the snapshot has ${bytesText(sizeBytes)}`, "give at least that size");
+  const hint = "make the volume there, and migrate it afterwards";
+  if (storageKey(asked) !== storageKey(source)) return reject("invalid", `the snapshot is on ${storageKey(source)}`, hint);
+  const isApart = !isBlank && !isShared(source.driver) && asked.node !== source.node;
+  return isApart ? reject("invalid", `the snapshot is on ${source.node}`, hint) : null;
+}
 
 /** Workloads and volumes of one name have one tenant. A migration's source would delete the new volume with its copy of the old. */
 function nameRefusal(world: World, id: string, tenant: string | null): Rejection | null {
@@ -56,8 +78,11 @@ function nameRefusal(world: World, id: string, tenant: string | null): Rejection
 function decideRepetition({ id, row }: Volume, asked: Asked): Decision {
   if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "wait, or choose another name");
   const node = row.node || row.requestedNode;
-  if (row.sizeBytes === asked.sizeBytes && storageKey(row) === storageKey(asked) && (asked.node ?? node) === node) return nothing;
+  const isSameOrigin = row.origin?.volume === asked.from?.volume && row.origin?.snapshot === asked.from?.snapshot;
+  const isSamePlace = storageKey(row) === storageKey(asked) && (asked.node ?? node) === node;
+  if (row.sizeBytes === asked.sizeBytes && isSamePlace && isSameOrigin) return nothing;
   const facts = [bytesText(row.sizeBytes), storageKey(row), node == null ? "no node" : `on ${node}`];
+  if (!isSameOrigin) facts.push(row.origin ? `from ${row.origin.volume}@${row.origin.snapshot}` : "from no snapshot");
   return reject("conflict", `volume ${id} exists, and differs: ${facts.join(", ")}`, "choose another name");
 }
 

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, VolumeStorage } from "../../workloads/spec/spec.ts";
+import { snapshotNamePattern } from "../job/limits.ts";
 
 const first = { v: 1, level: 3 } as const;
 
@@ -89,12 +90,24 @@ export const VolumeMigrated = defineEvent({
 
 const sixth = { v: 1, level: 6 } as const;
 
+/** A snapshot of a standalone volume. */
+export const Origin = Schema.Struct({ volume: Name, snapshot: matching(snapshotNamePattern, "a snapshot's name") });
+export type Origin = typeof Origin.Type;
+
 /** A standalone volume. It has no node until `VolumeMoved`: the requested one, or else that of its first user. */
 export const VolumeCreated = defineEvent({
   ...sixth,
   type: "VolumeCreated",
   fields: { driver: VolumeDriver, sizeBytes: Bytes, tenant: Schema.NullOr(Name), requestedNode: Schema.NullOr(NodeName) },
 });
+/** Follows `VolumeCreated` for a volume that is made from a snapshot. `blank`: that holds nothing, so nothing is copied. */
+export const VolumeOriginSet = defineEvent({
+  ...sixth,
+  type: "VolumeOriginSet",
+  fields: { ...Origin.fields, blank: Schema.Boolean },
+});
+/** `VolumeGrown` follows when its node has the room. Its present size takes the order back. */
+export const VolumeGrowOrdered = defineEvent({ ...sixth, type: "VolumeGrowOrdered", fields: { sizeBytes: Bytes } });
 export const InstanceName = matching(/^[a-z][a-z0-9-]{0,39}\.\d{1,4}$/, "an instance, such as db.0");
 /** Each placement of this instance is to have it as a disk. */
 export const VolumeAttachOrdered = defineEvent({ ...sixth, type: "VolumeAttachOrdered", fields: { instance: InstanceName } });
@@ -141,5 +154,7 @@ export const volumeEvents = [
   VolumeAttachRefused,
   VolumeReopened,
   VolumeRebound,
+  VolumeOriginSet,
+  VolumeGrowOrdered,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

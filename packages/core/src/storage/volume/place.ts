@@ -1,4 +1,4 @@
-/** The leader's steps for a standalone volume: it gets its node, and is plugged into the running machine that it is attached to. */
+/** The leader's steps for a standalone volume: it gets its node, is plugged into the running machine that it is attached to, and grows. */
 import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
 import { nothing } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -15,13 +15,15 @@ import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { poolOf, poolRules } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
-import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { findRival, rivalText } from "../../workloads/scheduler/volume-rival.ts";
 import { isShared, roomFor, storageKey } from "../../workloads/spec/storage.ts";
 import { volumeJobs } from "../job/state.ts";
 import { activePlacementsOf, busyRefusal } from "./attach.ts";
 import { PlaceVolume } from "./commands.ts";
-import { VolumeAttachRefused, VolumeDelayed, VolumeMoved, VolumeReleased } from "./events.ts";
+import { VolumeAttachRefused, VolumeDelayed, VolumeGrown, VolumeMoved, VolumeReleased } from "./events.ts";
+import { findGrowthExcess } from "./grow.ts";
+import { planCopy } from "./origin.ts";
 import { unbound, volumes, type Volume } from "./state.ts";
 
 /** `outcome` follows if the node's bid meets the needs, and it has the room. */
@@ -54,11 +56,14 @@ export function planVolumeStep(world: World, volume: Volume): VolumeStep | null 
   if (!isSettled(world)) return null;
   if (row.wanted === "deleted")
     return findCandidate(world, row.node) === undefined ? { events: [VolumeReleased.of(id, {})] } : null;
-  if (row.node === unbound && row.requestedNode != null) return lotOn(world, volume, row.requestedNode, []);
+  if (row.node === unbound && row.requestedNode != null) {
+    const copy = planCopy(world, volume);
+    return typeof copy === "string" ? { waits: copy } : lotOn(world, volume, row.requestedNode, copy);
+  }
   const [machine, second] = row.attachedTo === undefined ? [] : activePlacementsOf(world, row.attachedTo);
   const { disks = [] } = machine?.row ?? {};
   const own = disks.find((disk) => disk.volume === id);
-  if (machine === undefined || (own !== undefined && own.unplug === undefined)) return idle;
+  if (machine === undefined || (own !== undefined && own.unplug === undefined)) return planGrowth(world, volume) ?? idle;
   const waits = second === undefined ? plugObstacle(world, volume, machine) : `${row.attachedTo} is moving to another node`;
   if (waits !== null) return { waits };
   const slots = Array.from({ length: pluggedDisksMax }, (_, at) => at + 1);
@@ -66,6 +71,26 @@ export function planVolumeStep(world: World, volume: Volume): VolumeStep | null 
   if (slot === undefined) return { waits: `${row.attachedTo} has no free slot until it has released another volume` };
   const order = PlacementDiskOrdered.of(machine.id, { volume: id, slot, generation: currentGeneration(world)?.generation ?? 1 });
   return lotOn(world, volume, machine.row.node, [order]);
+}
+
+/** A new order for a disk makes its agent check the size. Without a machine, the data grows when it is next opened. */
+function planGrowth(world: World, volume: Volume): VolumeStep | null {
+  const [{ id, row }, sizeBytes] = [volume, volume.row.growingTo];
+  if (sizeBytes === undefined) return null;
+  const [user, job] = [userOfVolume(world, id), world.by(volumeJobs, "volume", id).find((each) => each.row.order !== null)];
+  const disk = user?.row.disks?.find((each) => each.volume === id && each.unplug === undefined);
+  const waits =
+    (user !== undefined && disk === undefined ? `${user.id} may still have it open` : null) ??
+    // A snapshot is recorded with the size of its order.
+    (job && `the ${job.row.task.kind} ${job.id} comes first`) ??
+    busyRefusal(world, id, row.attachedTo)?.message ??
+    findGrowthExcess(world, volume, sizeBytes);
+  if (waits !== null) return { waits };
+  const generation = currentGeneration(world)?.generation ?? 1;
+  const orders = user && disk ? [PlacementDiskOrdered.of(user.id, { volume: id, slot: disk.slot, generation })] : [];
+  const events = [VolumeGrown.of(id, { sizeBytes }), ...orders];
+  if (row.node === unbound || isShared(row.driver)) return { events };
+  return lotOn(world, volume, row.node, events, sizeBytes - row.sizeBytes);
 }
 
 /** The same reason is logged once. */
@@ -91,7 +116,7 @@ function plugObstacle(world: World, volume: Volume, machine: Placement): string 
   return rival === undefined ? (busyRefusal(world, id, instance)?.message ?? null) : rivalText(volume, rival);
 }
 
-function lotOn(world: World, { id, row }: Volume, node: string, orders: readonly DomainEvent[]): VolumeStep {
+function lotOn(world: World, { id, row }: Volume, node: string, orders: readonly DomainEvent[], moreBytes = 0): VolumeStep {
   const host = findCandidate(world, node);
   if (host === undefined || !isResponding(world, node)) return { waits: `${node} does not answer` };
   if (spareHolders(world, "volume", id).includes(node)) return { waits: `${node} has not yet deleted its copy from a migration` };
@@ -99,7 +124,7 @@ function lotOn(world: World, { id, row }: Volume, node: string, orders: readonly
     node,
     pool: poolOf(world, host.profile),
     needs: [...attachmentNeeds(row), ...(row.used ? [`volume:${storageKey(row)}:${id}`] : [])],
-    reservation: plus(noReservation, roomFor(row, row.node === unbound ? row.sizeBytes : 0)),
+    reservation: plus(noReservation, roomFor(row, row.node === unbound ? row.sizeBytes : moreBytes)),
     outcome: [...(row.node === node ? [] : [VolumeMoved.of(id, { node })]), ...orders],
   };
 }

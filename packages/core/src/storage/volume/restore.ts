@@ -5,7 +5,7 @@ import { NodeName } from "../../kernel/fields.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
 import { Binding, InstanceName, Location, VolumeAdopted, VolumeAttachOrdered, VolumeBound } from "./events.ts";
-import { VolumeCreated, VolumeLocated, VolumeMoved, VolumeRebound, VolumeUsed } from "./events.ts";
+import { Origin, VolumeCreated, VolumeLocated, VolumeMoved, VolumeOriginSet, VolumeRebound, VolumeUsed } from "./events.ts";
 import { unbound, unreplicated, type VolumeRow } from "./state.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 
@@ -16,6 +16,7 @@ const Desired = Schema.Struct({
   /** Every standalone volume has this key. */
   requestedNode: Schema.optionalKey(Schema.NullOr(NodeName)),
   attachedTo: Schema.optionalKey(InstanceName),
+  origin: Schema.optionalKey(Schema.Struct({ ...Origin.fields, blank: Schema.Boolean })),
   location: Schema.optionalKey(Location.fields.location),
   workload: Schema.optionalKey(Name),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
@@ -27,7 +28,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   v: 1,
   upcast: {},
   wanted: (row) => {
-    const { node, sizeBytes, tenant, used, workload, requestedNode, attachedTo, formerly } = row;
+    const { node, sizeBytes, tenant, used, workload, requestedNode, attachedTo, formerly, origin } = row;
     const standalone = { ...(requestedNode !== undefined && { requestedNode }), ...(attachedTo !== undefined && { attachedTo }) };
     return {
       node,
@@ -38,6 +39,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...(workload !== undefined && { workload }),
       ...standalone,
       ...(formerly && { formerly }),
+      ...(origin && { origin }),
     };
   },
   observed: (row) => Object.fromEntries(Object.entries(row).filter(([field]) => !Object.hasOwn(Desired.fields, field))),
@@ -56,10 +58,11 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     return decoded(
       Desired,
       wanted,
-      ({ used, location, options, workload, requestedNode = null, attachedTo, node, formerly, ...binding }) => [
+      ({ used, location, options, workload, requestedNode = null, attachedTo, node, formerly, origin, ...binding }) => [
         isStandalone(id) || node === unbound
           ? VolumeCreated.of(id, { ...binding, requestedNode })
           : VolumeBound.of(id, { node, ...binding }),
+        ...(isStandalone(id) && origin !== undefined ? [VolumeOriginSet.of(id, origin)] : []),
         ...(isStandalone(id) && node !== unbound ? [VolumeMoved.of(id, { node })] : []),
         ...(isStandalone(id) && attachedTo !== undefined ? [VolumeAttachOrdered.of(id, { instance: attachedTo })] : []),
         ...(location === undefined ? [] : [VolumeLocated.of(id, { location, ...(options !== undefined && { options }) })]),

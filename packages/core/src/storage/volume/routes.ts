@@ -50,10 +50,21 @@ export const volumeRoutes = routeGroup("workloads", "What runs on the nodes.", {
     tenants: "own",
     summary: "Make a standalone volume",
     description:
-      "It changes nothing if the volume exists as asked. With `node`, the volume shows that node once its room is reserved.",
+      "It changes nothing if the volume exists as asked. With `node`, the volume shows that node once its room is reserved. With `from`, it can be attached once `standalone.origin.state` is `copied`.",
     params: { id: Schema.String },
     payload: Schema.Struct(commands.createFields),
     command: (_world, request) => commands.CreateVolume.unparsed(request.params.id, request.payload),
+  }),
+  growVolume: route({
+    ...write,
+    path: "/v1/volumes/{id}/grow",
+    tenants: "own",
+    summary: "Make a standalone volume larger",
+    description:
+      "It can be repeated. The volume has the new `sizeBytes` once its node has the room, and its guest once the attachment is `attached` again.",
+    params: { id: Schema.String },
+    payload: Schema.Struct(commands.growFields),
+    command: (_world, request) => commands.GrowVolume.unparsed(request.params.id, request.payload),
   }),
   attachVolume: route({
     ...write,

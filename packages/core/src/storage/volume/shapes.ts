@@ -31,6 +31,15 @@ const AttachmentShown = Schema.Struct({
 });
 export type AttachmentShown = typeof AttachmentShown.Type;
 
+/** The snapshot that it was made from. `why`: of a copy that has failed. */
+const OriginShown = Schema.Struct({
+  volume: Text,
+  snapshot: Text,
+  state: Schema.Literals(["copying", "copied", "failed"]),
+  why: TextOrNull,
+});
+export type OriginShown = typeof OriginShown.Type;
+
 export const VolumeShown = named(
   "Volume",
   Schema.Struct({
@@ -46,7 +55,7 @@ export const VolumeShown = named(
     /** Its writer, and the placements that read it. */
     workload: Schema.optionalKey(Text),
     readers: Schema.optionalKey(Schema.Array(Text)),
-    /** Of a standalone volume, whose `node` is empty until it has one. `delay`: why it has not got `requestedNode`. */
+    /** Of a standalone volume, whose `node` is empty until it has one. `delay`: why it has not got `requestedNode`, or the size `growingTo`. */
     standalone: Schema.optionalKey(
       Schema.Struct({
         serial: Text,
@@ -55,6 +64,8 @@ export const VolumeShown = named(
         /** Why the last order to attach it was refused. */
         refusal: TextOrNull,
         attachment: Schema.NullOr(AttachmentShown),
+        growingTo: Schema.optionalKey(Count),
+        origin: Schema.optionalKey(OriginShown),
       }),
     ),
     /** The copy that a migration makes, or that its source has kept. `keptUntil` is null until the full verification has passed. */

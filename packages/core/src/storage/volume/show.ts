@@ -9,6 +9,7 @@ import { serialOf } from "../../workloads/placement/machine-record.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { activePlacementsOf } from "./attach.ts";
+import { showOrigin } from "./origin.ts";
 import type { AttachmentShown, VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../migration/state.ts";
@@ -52,9 +53,11 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
 const showStandalone = (world: World, volume: Volume): NonNullable<VolumeShown["standalone"]> => ({
   serial: serialOf(volume.id),
   requestedNode: volume.row.requestedNode ?? null,
-  delay: (volume.row.node === unbound ? volume.row.delay : null) ?? null,
+  delay: (volume.row.node === unbound || volume.row.growingTo !== undefined ? volume.row.delay : null) ?? null,
   refusal: volume.row.refusal ?? null,
   attachment: showAttachment(world, volume),
+  ...(volume.row.growingTo !== undefined && { growingTo: volume.row.growingTo }),
+  ...(volume.row.origin && { origin: showOrigin(world, volume, volume.row.origin) }),
 });
 
 function showAttachment(world: World, { id, row }: Volume): AttachmentShown | null {

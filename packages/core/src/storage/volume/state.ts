@@ -5,7 +5,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import type { Binding, Copy, VolumeEvent } from "./events.ts";
+import type { Binding, Copy, Origin, VolumeEvent } from "./events.ts";
 import type { VolumeOrder } from "./order.ts";
 import { roomSums } from "../../workloads/bid/protocol.ts";
 import {
@@ -23,7 +23,7 @@ import {
 export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;
-  /** These five are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
+  /** These seven are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
   readonly created?: number;
   readonly requestedNode?: string | null;
   /** The instance that is to have it as a disk. */
@@ -31,6 +31,10 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   readonly delay?: string;
   /** Why the last order to attach it was refused. */
   readonly refusal?: string;
+  /** The snapshot that it was made from. */
+  readonly origin?: Origin & { readonly blank: boolean };
+  /** The size that it is to get. */
+  readonly growingTo?: number;
   /** The other workloads that mount it read-only. */
   readonly readers?: readonly string[];
   /** Where it was before migrations, the oldest first. A spec that names one of these means the volume where it is now. */
@@ -85,6 +89,9 @@ export const unreplicated = {
   promoted: null,
   leftovers: [],
 } as const;
+
+/** It is to hold a snapshot's data, and does not yet. */
+export const lacksOrigin = ({ origin, used }: VolumeRow): boolean => origin?.blank === false && !used;
 
 /** The workload that it belongs to. Of a standalone volume: the one that used it last, or "". */
 export const writerOf = ({ id, row }: Pick<Volume, "id" | "row">): string =>
@@ -163,7 +170,13 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return { ...rest, location, ...(options !== undefined && { options }) };
     }
     case "VolumeGrown":
-      return { ...row, sizeBytes: event.sizeBytes };
+      return withSizes(row, event.sizeBytes, row.growingTo);
+    case "VolumeGrowOrdered": {
+      const { delay: _delay, ...undelayed } = row;
+      return withSizes(undelayed, row.sizeBytes, event.sizeBytes);
+    }
+    case "VolumeOriginSet":
+      return { ...row, origin: { volume: event.volume, snapshot: event.snapshot, blank: event.blank } };
     case "VolumeAdopted":
       return { ...row, workload: event.workload };
     case "VolumeReadersChanged":
@@ -181,6 +194,12 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return evolveHolders(row, event, context);
   }
 }
+
+const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: number, growingTo = 0): VolumeRow => ({
+  ...row,
+  sizeBytes,
+  ...(growingTo > sizeBytes && { growingTo }),
+});
 
 function evolveAttachment({ delay: _delay, ...row }: VolumeRow, event: AttachmentEvent): VolumeRow {
   if (event.type === "VolumeDelayed") return event.why === null ? row : { ...row, delay: event.why };

@@ -8,13 +8,14 @@ import { volumeWaits } from "./conditions.ts";
 import { volumeRules } from "./decide.ts";
 import { attachmentRules } from "./attach.ts";
 import { createRule } from "./create.ts";
+import { growRule } from "./grow.ts";
 import { placeRule } from "./place.ts";
 import { volumeRoutes } from "./routes.ts";
 
 export const volume = defineNoun({
   ...volumes,
   events: volumeEvents,
-  commands: [...volumeRules, createRule, ...attachmentRules, placeRule],
+  commands: [...volumeRules, createRule, growRule, ...attachmentRules, placeRule],
   evolve: evolveVolume,
   routes: [volumeRoutes],
   view: volumeView,

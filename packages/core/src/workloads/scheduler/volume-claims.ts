@@ -16,7 +16,7 @@ import { whyNoDisks } from "../placement/disks.ts";
 import { placements, type Placement } from "../placement/state.ts";
 import { parentOf, restoreOf } from "../../storage/job/state.ts";
 import * as events from "../../storage/volume/events.ts";
-import { asMigrated, unbound, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { asMigrated, lacksOrigin, unbound, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { noReservation, plus, type Room } from "../bid/protocol.ts";
 import { entryFor, isPlugged, isReader, isShared, roomFor, slotOf, storageKey, storageOf, volumeIdOf } from "../spec/storage.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
@@ -128,6 +128,7 @@ function standaloneObstacle(world: World, spec: WorkloadSpec, entry: Entry, volu
   if (row.attachedTo !== undefined && !isPlugged(entry)) return `${id} is attached to ${row.attachedTo}. ${way}`;
   if (holder !== undefined) return `${holder.id} may still be writing to ${id}`;
   if (row.node === unbound && row.requestedNode != null) return `${id} waits for its node ${row.requestedNode}`;
+  if (lacksOrigin(row)) return `${id} does not hold its snapshot's data; see: aether volume show ${id}`;
   // A restore of the log can bring back another spec.
   const why = isPlugged(entry) ? whyNoDisks(spec, row.driver) : null;
   return why === null ? null : `${id} is attached to it, and its workload ${why}. ${way}`;

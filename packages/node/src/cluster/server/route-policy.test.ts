@@ -61,7 +61,7 @@ describe("role × route", () => {
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
         "tenants: list get; workloads: list usage get declare stop start restart recover remove " +
-        "volumes volume createVolume attachVolume detachVolume promoteVolume deleteVolume; " +
+        "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +

@@ -25,6 +25,8 @@ export const samples = [
   events.VolumeReleased.of(id, {}),
   events.VolumeMigrated.of(id, { node: "a2" }),
   events.VolumeCreated.of("scratch", { driver: "folder", sizeBytes: 2 ** 30, tenant: null, requestedNode: "a1" }),
+  events.VolumeOriginSet.of("scratch", { volume: "seed", snapshot: "before", blank: false }),
+  events.VolumeGrowOrdered.of("scratch", { sizeBytes: 2 ** 31 }),
   events.VolumeAttachOrdered.of("scratch", { instance: "db.0" }),
   events.VolumeDelayed.of("scratch", { why: "a1 does not answer" }),
   events.VolumeDetachOrdered.of("scratch", {}),

@@ -33,7 +33,7 @@ import { restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import { resolveSecret } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
-import { carryOutVmJob, undoVmAttempt } from "./vm-jobs.ts";
+import { carryOutVmJob, cloneDisks, undoVmAttempt } from "./vm-jobs.ts";
 
 export interface JobPorts extends Instances, Pick<AgentPorts, "log"> {
   readonly folder: AgentFolder;
@@ -137,7 +137,7 @@ export class JobRunner {
     const job = this.#jobOf(restart, stallTimer);
     try {
       // The hook needs a guest that runs.
-      if (job.isResumed && job.order.vm !== undefined) await undoVmAttempt(job);
+      if (job.isResumed && job.order.disks !== undefined) await undoVmAttempt(job);
       if (this.#record?.owesHook === true) await runAfterHook(job);
       delete job.outcome.fault;
       // A resumed job that is cancelled must still delete the snapshot of its earlier attempt. That also clears the attempt's unfinished
@@ -276,6 +276,9 @@ async function carryOut(job: Job): Promise<void> {
       return (await job.driver()).deleteSnapshot(volume, task.name);
     case "rollback":
       return rollBack(job, task.name);
+    case "clone":
+      job.say({ step: "copying the snapshot" });
+      return cloneDisks(job, [job.order], task.name);
     case "backup":
       return backUp(job);
     case "verify":

@@ -8,6 +8,7 @@ import type { Orders } from "../../ports.ts";
 import { listNames } from "../drivers/epoch-mark.ts";
 import { Slots } from "../../workloads/tasks/slots.ts";
 import { isId } from "../../workloads/tasks/view.ts";
+import { writtenBy } from "./job.ts";
 import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runner.ts";
 
 const runningMax = 2;
@@ -73,7 +74,7 @@ export class VolumeJobs {
 
   #begin(id: string, order: JobOrder): void {
     const runner = new JobRunner(this.#p, id, order, this.#records.get(id) ?? null);
-    const volumes = [...(order.vm?.disks ?? [order.volume]), ...(order.vm?.clone?.disks ?? [])];
+    const volumes = [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
     const done: Promise<void> = Promise.all(volumes.flatMap((volume) => this.#last.get(volume) ?? []))
       .then(() => runner.run(this.#slots))
       .finally(() => volumes.forEach((volume) => this.#last.get(volume) === done && this.#last.delete(volume)));

@@ -31,7 +31,7 @@ export async function carryOutVmJob(job: Job): Promise<void> {
   for (const disk of disks)
     if (!(await hasSnapshot(await job.on(disk).driver(), disk.volume, name))) throw noSnapshot(disk.volume, name);
   job.say({ step: "copying the snapshot" });
-  return task.kind === "clone" ? cloneMachine(job, disks, name) : revertMachine(job, disks, name);
+  return task.kind === "clone" ? cloneDisks(job, disks, name) : revertMachine(job, disks, name);
 }
 
 /** Undoes what an agent that died has left of the job. After the commit point there is only the way forward. */
@@ -128,8 +128,8 @@ async function revertMachine(job: Job, disks: readonly JobVolume[], name: string
   });
 }
 
-/** The new volumes exist only once the log has bound them to this node. */
-async function cloneMachine(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
+/** The new volumes have data only once the log has ordered the swap. It also fills a standalone volume. */
+export async function cloneDisks(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
   const [{ swap, tenant, node, vm }, targets] = [job.order, writtenBy(job.order)];
   const stage =
     (target: JobVolume, at: number): Step =>

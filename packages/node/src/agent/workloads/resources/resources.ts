@@ -118,7 +118,7 @@ export class Resources {
       tpmKey: tpmKey && withSecrets(tpmKey, task.tenant, secrets.read),
     };
     await secrets.seal();
-    return inputs;
+    return { ...inputs, node: this.#s.node };
   }
 
   fetchSecrets(task: Task): Promise<SecretOutage | null> {

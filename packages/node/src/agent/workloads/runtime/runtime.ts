@@ -79,6 +79,8 @@ export interface Inputs {
   readonly files: readonly { readonly path: string; readonly source: string; readonly mode: number }[];
   readonly userData: string | undefined;
   readonly tpmKey?: string | undefined;
+  /** The name of this node. A spec can set the variable AETHER_NODE, but not this. */
+  readonly node?: string;
 }
 
 export type Observation =

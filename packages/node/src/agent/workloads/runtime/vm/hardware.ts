@@ -8,8 +8,15 @@ export const screenSocket = "screen";
 
 export const instanceName = ({ workload, slot }: Task): string => `${workload}.${slot}`;
 /** For SMBIOS. Like the MAC addresses it is the same on every node, and another in a clone. Version 8 of RFC 9562 leaves its bits to us. */
-export const machineUuid = (task: Task): string =>
+const machineUuid = (task: Task): string =>
   hash("sha256", `${instanceName(task)} uuid`).replace(/(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+/** The chassis tells the guest its instance, and the node on which it has booted. Neither name holds a comma. */
+export const identityOptions = (task: Task, node: string): string[] => [
+  "-uuid",
+  machineUuid(task),
+  "-smbios",
+  `type=3,manufacturer=Aether,asset=${instanceName(task)},serial=${node}`,
+];
 export const cpuCount = ({ template }: Task): number => Math.max(1, Math.ceil(template.resources.cpuMillis / 1000));
 export const memoryMiB = ({ template }: Task): number => Math.ceil(template.resources.memoryBytes / MiB);
 

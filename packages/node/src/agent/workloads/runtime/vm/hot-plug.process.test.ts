@@ -1,6 +1,6 @@
 /** A real QEMU whose guest never runs, and so releases nothing. Guests that do are in cli/src/storage/volume/attach.process.test.ts. */
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -18,18 +18,21 @@ async function start(...devices: readonly string[]) {
   const ask = (command: string, parameters = {}) => askMonitor(cwd, command, AbortSignal.timeout(60_000), parameters);
   await vi.waitFor(() => ask("query-status"), 60_000);
   const [file, volume] = [join(cwd, "disk.raw"), "pvc-0f8fad5b-d9cb-469f-a165-70867728950e"];
-  const disk = { drive: "plug24", format: "raw", isDevice: false, file, volume, plug: { slot: 24 } } as PluggedDisk;
+  const disk = { drive: "plug24", format: "raw", isDevice: false, file, volume, sizeBytes: 4_096, plug: { slot: 24 } } as PluggedDisk;
   const prepare = vi.fn<() => Promise<void>>(async () => writeFileSync(file, Buffer.alloc(4_096)));
   return { cwd, ask, disk, prepare };
 }
 
 describe.skipIf(!has(qemu))("hot-plug", { timeout: 120_000 }, () => {
-  it("a disk is plugged in once, and stays open until the guest releases it", async () => {
+  it("a disk is plugged in once, only grows, and stays open until the guest releases it", async () => {
     const { cwd, ask, disk, prepare } = await start("-device", bridgeDevice);
     await plugDisk(cwd, disk, prepare);
     await plugDisk(cwd, disk, prepare);
     expect(prepare).toHaveBeenCalledOnce();
     expect(await ask("qom-get", { path: "plug24-device", property: "serial" })).toMatch(/^pvc-0f8_[0-9a-f]{12}$/);
+    await plugDisk(cwd, { ...disk, sizeBytes: 2 ** 20 }, prepare);
+    await plugDisk(cwd, disk, prepare);
+    expect(statSync(disk.file).size).toBe(2 ** 20);
     for (const force of [false, true])
       await expect(unplugDisk(cwd, disk, force)).rejects.toThrow("asked to release it, and has not");
     // A reset completes the request.

@@ -43,10 +43,12 @@ export function pluggedDiskOptions(disk: PluggedDisk): string[] {
   return ["-blockdev", JSON.stringify(nodeOf(disk, disk.file)), "-device", ["virtio-blk-pci", ...properties].join(",")];
 }
 
-/** `prepare` makes the disk's file. It is not called while QEMU has that open. */
+/** `prepare` makes the disk's file. It is not called while QEMU has that open: then QEMU grows it, and tells the guest. */
 export async function plugDisk(runFolder: string, disk: PluggedDisk, prepare: () => Promise<void>): Promise<void> {
   const seen = await withQmp(runFolder, (monitor) => inspect(monitor, disk));
   if (!seen.hasBridge) throw new Error("an earlier release has started the machine; restart it once");
+  if (seen.isOpen && seen.bytes < wholeSectors(disk.sizeBytes))
+    await withQmp(runFolder, (monitor) => monitor.ask("block_resize", { "node-name": disk.drive, size: wholeSectors(disk.sizeBytes) }));
   if (seen.hasDevice) return;
   if (!seen.isOpen) await prepare();
   await withQmp(runFolder, async (monitor) => {
@@ -66,16 +68,25 @@ export async function unplugDisk(runFolder: string, disk: PluggedDisk, force: bo
   });
 }
 
+const wholeSectors = (bytes: number): number => Math.floor(bytes / 512) * 512;
+
 const withQmp = <T>(runFolder: string, work: (monitor: Monitor) => Promise<T>): Promise<T> =>
   withMonitor(runFolder, "qmp", AbortSignal.timeout(timesMs.monitor), work);
 
+interface BlockNode {
+  readonly "node-name": string;
+  readonly image: { readonly "virtual-size": number };
+}
+
 async function inspect(monitor: Monitor, disk: PluggedDisk) {
   const devices = await monitor.ask<readonly { readonly name: string }[]>("qom-list", { path: "/machine/peripheral" });
-  const nodes = await monitor.ask<readonly { readonly "node-name": string }[]>("query-named-block-nodes", { flat: true });
+  const nodes = await monitor.ask<readonly BlockNode[]>("query-named-block-nodes", { flat: true });
+  const own = nodes.find((node) => node["node-name"] === disk.drive);
   return {
     hasBridge: devices.some(({ name }) => name === bridge),
     hasDevice: devices.some(({ name }) => name === deviceOf(disk).id),
-    isOpen: nodes.some((node) => node["node-name"] === disk.drive),
+    isOpen: own !== undefined,
+    bytes: own?.image["virtual-size"] ?? 0,
   };
 }
 

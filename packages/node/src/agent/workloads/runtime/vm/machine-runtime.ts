@@ -27,7 +27,8 @@ import { writeSeed, type GuestCommands } from "./seed.ts";
 /** An engine runs in the task's run folder, and writes the serial console to its standard output. */
 export interface Engine {
   probe(): Promise<string | null>;
-  plan(task: Task, runFolder: string, tap: string | null, user: EngineUser | null): Promise<Plan>;
+  /** `node` is the name of this node. */
+  plan(task: Task, runFolder: string, tap: string | null, user: EngineUser | null, node?: string): Promise<Plan>;
   /** Rejects until the engine takes requests. */
   ping(runFolder: string, signal: AbortSignal): Promise<unknown>;
   askToStop(runFolder: string, signal: AbortSignal): Promise<unknown>;
@@ -91,7 +92,7 @@ export class MachineRuntime implements Runtime {
     const cwd = this.#launcher.runFolder(task);
     const user = await findEngineUser(task, await claimEngineUid(task, cwd));
     const tap = await (task.nic ? attachPort(portOf(task, task.nic), user?.uid) : attachTap(task, user?.uid));
-    const plan = await this.#engine.plan(task, cwd, tap, user);
+    const plan = await this.#engine.plan(task, cwd, tap, user, inputs.node);
     await (task.incoming === undefined ? writeSeed(cwd, task, inputs, plan.guest) : writeEmptySeed(cwd, task.incoming.machine));
     await writeTpmKey(cwd, task, inputs);
     const { cpuMillis, memoryBytes } = task.template.resources;

@@ -14,7 +14,7 @@ import { noteMonitor, pluggedDisks, preparePlugged } from "./disks.ts";
 import { admitEngine, type EngineUser } from "./engine-user.ts";
 import { prepareUefi, tpmCommands } from "./firmware.ts";
 import { plugDisk, unplugDisk } from "./hot-plug.ts";
-import { machineUuid, portForwards } from "./hardware.ts";
+import { identityOptions, portForwards } from "./hardware.ts";
 import { heldMarker } from "./hold.ts";
 import { continueGuest, incomingOptions, migrationOptions, pausedStates } from "./incoming.ts";
 import { kvmWorks } from "./kvm.ts";
@@ -66,7 +66,7 @@ export class Qemu implements Engine {
     for (const disk of pluggedDisks(task).filter((each) => each.volume === volume)) await unplugDisk(runFolder, disk, force);
   }
 
-  async plan(task: Task, runFolder: string, tap: string | null, user: EngineUser | null): Promise<Plan> {
+  async plan(task: Task, runFolder: string, tap: string | null, user: EngineUser | null, node = ""): Promise<Plan> {
     // A target's probe is kept for `incomingOptions`.
     const [ofUser] = await Promise.all([
       user && userOptions(user),
@@ -83,7 +83,7 @@ export class Qemu implements Engine {
     const host = { hasKvm, cpuKilohertz, tap, isIsolated: network === "isolated", isRelayed: network === "relayed", uefi };
     const [loopback, forwards] = [relayedAddress(task, host), portForwards(task).filter(({ protocol }) => protocol === "tcp")];
     const inGroup = task.engineGid === undefined ? [] : ["setpriv", `--regid=${task.engineGid}`, "--keep-groups"];
-    const command = [...qemuCommand(task, host), "-uuid", machineUuid(task), ...migrationOptions(task, hasKvm)];
+    const command = [...qemuCommand(task, host), ...identityOptions(task, node), ...migrationOptions(task, hasKvm)];
     if (task.incoming !== undefined) command.push(...(await incomingOptions(this.#dataDir, command, task.incoming.machine)));
     return {
       before: [

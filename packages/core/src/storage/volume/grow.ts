@@ -1,0 +1,36 @@
+/** Growing a standalone volume, also under a running machine (docs/internals/storage/attachments.md). place.ts finds the room. */
+import { nothing, reject } from "../../kernel/command.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import type { World } from "../../kernel/world.ts";
+import { plus } from "../../workloads/bid/protocol.ts";
+import { sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
+import { entryOfVolume } from "./replicas.ts";
+import { findVolume } from "./attach.ts";
+import { GrowVolume } from "./commands.ts";
+import { VolumeGrowOrdered } from "./events.ts";
+import { writerOf, type Volume } from "./state.ts";
+
+export const growRule = GrowVolume.decidedBy((world, { id, sizeBytes }, context) => {
+  const volume = findVolume(world, id, context);
+  if ("rejected" in volume) return volume;
+  const { row } = volume;
+  if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "see: aether volume list");
+  if (sizeBytes === (row.growingTo ?? row.sizeBytes)) return nothing;
+  if (sizeBytes < row.sizeBytes)
+    return reject("conflict", `volume ${id} has ${bytesText(row.sizeBytes)}, and cannot shrink`, "make a new one, and copy the data");
+  const order = { events: [VolumeGrowOrdered.of(id, { sizeBytes })] };
+  if (sizeBytes === row.sizeBytes) return order;
+  if (entryOfVolume(world, id) !== undefined)
+    return reject("conflict", `the file of ${writerOf(volume)} names ${id}`, "raise its size there, and run the file again");
+  const excess = findGrowthExcess(world, volume, sizeBytes);
+  return excess === null ? order : reject("too_large", excess, `see: aether tenant show ${row.tenant}`);
+});
+
+/** Why its tenant may not have the volume at this size, or null. */
+export function findGrowthExcess(world: World, { row }: Volume, sizeBytes: number): string | null {
+  if (row.tenant === null) return null;
+  const { reserved, instances } = sumAccount(world, "tenant", row.tenant);
+  const excess = quotaExcess(world, row.tenant, { reserved: plus(reserved, { diskBytes: sizeBytes - row.sizeBytes }), instances });
+  return excess && `with ${bytesText(sizeBytes)} for this volume, ${excess.detail}`;
+}
