@@ -211,6 +211,8 @@ const entries = [
   ["VolumeAttachRefused", { noun: "volume", times: [] }],
   ["VolumeReopened", { noun: "volume", times: [] }],
   ["VolumeRebound", { noun: "volume", times: [] }],
+  ["VolumeOriginSet", { noun: "volume", times: [] }],
+  ["VolumeGrowOrdered", { noun: "volume", times: [] }],
   ["VolumeJobRequested", { noun: "volume-job", times: [] }],
   ["VolumeJobDelayed", { noun: "volume-job", times: [] }],
   ["VolumeJobOrdered", { noun: "volume-job", times: [] }],

@@ -165,6 +165,7 @@ export const clientRoutes = {
     volumes: "GET /v1/volumes",
     volume: "GET /v1/volumes/{id}",
     createVolume: "PUT /v1/volumes/{id}",
+    growVolume: "POST /v1/volumes/{id}/grow",
     attachVolume: "POST /v1/volumes/{id}/attach",
     detachVolume: "POST /v1/volumes/{id}/detach",
     promoteVolume: "POST /v1/volumes/{id}/promote",

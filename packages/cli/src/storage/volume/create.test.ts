@@ -7,7 +7,7 @@ import { standaloneVolumeCommands } from "./standalone-commands.ts";
 it.each([
   ["", "--size takes a size of at least 1MiB"],
   [" --size lots", "--size takes a size of at least 1MiB"],
-  [" --size 1GiB --from db.0.data@before", "--from takes a snapshot of a standalone volume"],
+  [" --size 1GiB --snapshot db.0.data@before", "--snapshot takes a snapshot of a standalone volume"],
   [" --size 1GiB --driver lvm-thin", "--driver takes one of folder, zfs, lvm, shared, nfs, qcow2"],
 ])("`volume create data%s` names the flag that is wrong", (flags, message) => {
   const parsed = parseCommandLine(`volume create data${flags}`.split(" "), standaloneVolumeCommands, []);

@@ -16,7 +16,9 @@ export const run: Run = (call, shell) => {
     throw usage(`--driver takes one of ${VolumeDriver.literals.join(", ")}`, "see: docs/guides/storage/volumes.md");
   const flags = ["driver", "node", "location", "options", "tenant"].map((flag) => [flag, call.text(flag)] as const);
   const given = Object.fromEntries(flags.filter(([, value]) => value !== undefined));
-  const command = CreateVolume.parse(CreateVolume.unparsed(call.arg("name"), { ...given, ...parseOrigin(call.text("from")), sizeBytes }));
+  const command = CreateVolume.parse(
+    CreateVolume.unparsed(call.arg("name"), { ...given, ...parseOrigin(call.text("snapshot")), sizeBytes }),
+  );
   if ("rejected" in command) throw usage(command.message, "see: aether volume create --help");
   const { type: _type, id, ...body } = command;
   return withWorkloads(call, shell, async ({ api }) => {
@@ -30,7 +32,10 @@ export const run: Run = (call, shell) => {
     const { origin } = volume.standalone ?? {};
     if (origin?.state === "failed")
       throw new Failure(exit.failed, `${id} was not copied: ${origin.why}`, `before you try again: aether volume remove ${id}`);
-    const place = volume.node === "" ? `will be on ${volume.standalone?.requestedNode ?? "the node of its first user"}` : `is on ${volume.node}`;
+    const place =
+      volume.node === ""
+        ? `will be on ${volume.standalone?.requestedNode ?? "the node of its first user"}`
+        : `is on ${volume.node}`;
     printResult(call, shell, { ...volume, index }, `volume ${id} of ${bytesText(sizeBytes)} ${place}`);
     return exit.done;
   });
@@ -46,5 +51,5 @@ function parseOrigin(text: string | undefined): object {
   if (text === undefined) return {};
   const [, volume, snapshot] = /^([^@.]+)@(.+)$/.exec(text) ?? [];
   if (snapshot !== undefined) return { from: { volume, snapshot } };
-  throw usage("--from takes a snapshot of a standalone volume, as VOLUME@SNAPSHOT", "see: aether volume backup list --help");
+  throw usage("--snapshot takes a snapshot of a standalone volume, as VOLUME@NAME", "see: aether volume backup list --help");
 }

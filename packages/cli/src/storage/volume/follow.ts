@@ -13,7 +13,9 @@ interface Goal {
 }
 
 const copyText = ({ standalone }: VolumeShown): string | undefined =>
-  standalone?.origin?.state === "copying" ? `the snapshot is being copied; see: aether volume job list ${standalone.origin.volume}` : undefined;
+  standalone?.origin?.state === "copying"
+    ? `the snapshot is being copied; see: aether volume job list ${standalone.origin.volume}`
+    : undefined;
 
 /** Resolves with the volume when it has reached the goal, or at once with `--detach`. Each new reason for a delay is printed. */
 export function followVolume(api: Api, call: Invocation, shell: Shell, id: string, goal: Goal): Promise<VolumeShown> {

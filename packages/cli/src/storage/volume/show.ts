@@ -35,7 +35,8 @@ export const run: Run = (call, shell) =>
       writer: volume.workload ?? "",
       readers: volume.readers?.join(", ") ?? "",
       size: `${bytesText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
-      from: origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
+      from:
+        origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",
       ...(replication && replicationFacts(id, replication)),
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,

@@ -9,6 +9,8 @@ export const run = withBackups(async (session) => {
     id,
     { kind: "snapshot", ...(name !== undefined && { name: checkedSnapshot(name) }) },
     ({ node, outcome: { snapshot } }) =>
-      node === null ? `snapshot ${snapshot?.name} of ${id} is blank, since the volume has no data yet` : `snapshot ${snapshot?.name} of ${id} is on ${node} (${consistencyText[snapshot?.consistency ?? "none"]})`,
+      node === null
+        ? `snapshot ${snapshot?.name} of ${id} is blank, since the volume has no data yet`
+        : `snapshot ${snapshot?.name} of ${id} is on ${node} (${consistencyText[snapshot?.consistency ?? "none"]})`,
   );
 });

@@ -13,7 +13,7 @@ export const standaloneVolumeCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether volume create scratch --size 10GiB", about: "on the node of its first user" },
       { line: "aether volume create archive --size 1TiB --driver zfs --node a1", about: "reserves the room now" },
-      { line: "aether volume create copy --size 10GiB --from scratch@before", about: "with the data of a snapshot" },
+      { line: "aether volume create copy --size 10GiB --snapshot scratch@before", about: "with the data of a snapshot" },
     ],
     args: [{ name: "name", about: "lower-case letters, digits and hyphens" }],
     flags: [
@@ -22,7 +22,7 @@ export const standaloneVolumeCommands: readonly CommandSpec[] = [
       { ...text("node", "NODE", "where it is kept (default: the node of its first user)"), completion: "node" },
       text("location", "PLACE", "for folder and qcow2, a folder of the node; for nfs, SERVER:/EXPORT"),
       text("options", "OPTIONS", "for nfs: mount options"),
-      text("from", "VOLUME@SNAPSHOT", "copy this snapshot of a standalone volume, on its storage and node"),
+      text("snapshot", "VOLUME@NAME", "copy this snapshot of a standalone volume, on its storage and node"),
       text("tenant", "TENANT", "whose it is"),
       detach,
       timeout("how long to wait for its node (default 30s), or for the copy (default 1h)"),

@@ -19,7 +19,10 @@ export function isBlankVolume(world: World, id: string): boolean {
 
 /** A list of blank snapshots stays valid when its volume moves. */
 export const listSnapshotsOn = (volume: string, node: string | null, snapshots: readonly Snapshot[]): DomainEvent =>
-  VolumeSnapshotsListed.of(volume, { node: snapshots.length > 0 && snapshots.every(({ blank }) => blank) ? null : node, snapshots });
+  VolumeSnapshotsListed.of(volume, {
+    node: snapshots.length > 0 && snapshots.every(({ blank }) => blank) ? null : node,
+    snapshots,
+  });
 
 /** Ends a job that takes or removes a blank snapshot, in the entry that requests it. Nothing for any other job. */
 export function endBlankJob(world: World, volume: string, job: string, task: JobTask, at: number): readonly DomainEvent[] {
@@ -34,5 +37,8 @@ export function endBlankJob(world: World, volume: string, job: string, task: Job
   const others = known.filter(({ name, blank }) => !(blank && task.kind === "remove-snapshot" && name === task.name));
   return others.length === known.length
     ? []
-    : [VolumeJobEnded.of(job, { state: "succeeded", outcome: {} }), listSnapshotsOn(volume, catalogOf(world, volume).snapshotsOn, others)];
+    : [
+        VolumeJobEnded.of(job, { state: "succeeded", outcome: {} }),
+        listSnapshotsOn(volume, catalogOf(world, volume).snapshotsOn, others),
+      ];
 }

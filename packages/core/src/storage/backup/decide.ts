@@ -128,7 +128,8 @@ export function queueRefusal(world: World, id: string, task: JobTask): Rejection
 
 /** Refuses for one volume what only goes for all disks of a machine. */
 function wholeMachineRefusal(world: World, id: string, task: JobTask): Rejection | null {
-  if (task.kind === "clone") return reject("invalid", "a clone comes with its machine or volume", "see: aether workload clone --help");
+  if (task.kind === "clone")
+    return reject("invalid", "a clone comes with its machine or volume", "see: aether workload clone --help");
   if (task.kind !== "remove-snapshot") return null;
   const whole = world
     .by(vmSnapshots, "volume", id)

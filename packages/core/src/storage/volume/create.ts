@@ -57,9 +57,14 @@ function originRefusal(asked: Asked, snapshot: ReturnType<typeof findSnapshot>):
   const { from } = asked;
   if (from === undefined) return null;
   if (snapshot === undefined)
-    return reject("not_found", `${from.volume} has no snapshot ${from.snapshot}`, `see: aether volume backup list ${from.volume}`);
+    return reject(
+      "not_found",
+      `${from.volume} has no snapshot ${from.snapshot}`,
+      `see: aether volume backup list ${from.volume}`,
+    );
   const { source, sizeBytes, isBlank } = snapshot;
-  if (asked.sizeBytes < sizeBytes) return reject("invalid", `the snapshot has ${bytesText(sizeBytes)}`, "give at least that size");
+  if (asked.sizeBytes < sizeBytes)
+    return reject("invalid", `the snapshot has ${bytesText(sizeBytes)}`, "give at least that size");
   const hint = "make the volume there, and migrate it afterwards";
   if (storageKey(asked) !== storageKey(source)) return reject("invalid", `the snapshot is on ${storageKey(source)}`, hint);
   const isApart = !isBlank && !isShared(source.driver) && asked.node !== source.node;

@@ -18,7 +18,11 @@ export const growRule = GrowVolume.decidedBy((world, { id, sizeBytes }, context)
   if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "see: aether volume list");
   if (sizeBytes === (row.growingTo ?? row.sizeBytes)) return nothing;
   if (sizeBytes < row.sizeBytes)
-    return reject("conflict", `volume ${id} has ${bytesText(row.sizeBytes)}, and cannot shrink`, "make a new one, and copy the data");
+    return reject(
+      "conflict",
+      `volume ${id} has ${bytesText(row.sizeBytes)}, and cannot shrink`,
+      "make a new one, and copy the data",
+    );
   const order = { events: [VolumeGrowOrdered.of(id, { sizeBytes })] };
   if (sizeBytes === row.sizeBytes) return order;
   if (entryOfVolume(world, id) !== undefined)
@@ -31,6 +35,9 @@ export const growRule = GrowVolume.decidedBy((world, { id, sizeBytes }, context)
 export function findGrowthExcess(world: World, { row }: Volume, sizeBytes: number): string | null {
   if (row.tenant === null) return null;
   const { reserved, instances } = sumAccount(world, "tenant", row.tenant);
-  const excess = quotaExcess(world, row.tenant, { reserved: plus(reserved, { diskBytes: sizeBytes - row.sizeBytes }), instances });
+  const excess = quotaExcess(world, row.tenant, {
+    reserved: plus(reserved, { diskBytes: sizeBytes - row.sizeBytes }),
+    instances,
+  });
   return excess && `with ${bytesText(sizeBytes)} for this volume, ${excess.detail}`;
 }

@@ -8,7 +8,8 @@ import { volumes } from "./state.ts";
 import { AttachmentBench } from "./testing/attachment-bench.ts";
 
 const from = { volume: "disk", snapshot: "one" };
-const askJob = (bench: AttachmentBench, kind: string, name = "one") => bench.ask("RequestVolumeJob", "disk", { task: { kind, name } });
+const askJob = (bench: AttachmentBench, kind: string, name = "one") =>
+  bench.ask("RequestVolumeJob", "disk", { task: { kind, name } });
 const create = (bench: AttachmentBench, fields = {}) => bench.ask("CreateVolume", "copy", { sizeBytes: GiB, from, ...fields });
 const attach = (bench: AttachmentBench, id = "copy") => bench.ask("AttachVolume", id, { instance: "db.0" });
 const stateOf = (bench: AttachmentBench) => bench.show("copy")?.standalone?.origin?.state;
@@ -60,7 +61,8 @@ describe("a volume from a snapshot", () => {
     expect(bench.ask("RequestVolumeJob", "copy", { task: { kind: "snapshot" } })).toContain("has no data yet");
     const other = AttachmentBench.of();
     other.apply(volumeBackup.restore("copy", undefined, volumeBackup.wanted(bench.world.get(volumes, "copy")!.row)) as never);
-    for (const each of [bench, other]) expect([stateOf(each), attach(each)]).toEqual(["failed", expect.stringContaining("does not hold")]);
+    for (const each of [bench, other])
+      expect([stateOf(each), attach(each)]).toEqual(["failed", expect.stringContaining("does not hold")]);
   });
 
   it("needs the size that the volume had then, its place, and its tenant", () => {

@@ -34,7 +34,8 @@ export function planCopy(world: World, volume: Volume): readonly DomainEvent[] |
 
 export function showOrigin(world: World, volume: Volume, origin: Origin): OriginShown {
   const [job, from] = [world.get(volumeJobs, copyJobId(volume, origin)), { volume: origin.volume, snapshot: origin.snapshot }];
-  if (job === undefined ? !lacksOrigin(volume.row) : job.row.state === "succeeded") return { ...from, state: "copied", why: null };
+  if (job === undefined ? !lacksOrigin(volume.row) : job.row.state === "succeeded")
+    return { ...from, state: "copied", why: null };
   if (job === undefined ? volume.row.node === unbound : isOpen(job.row)) return { ...from, state: "copying", why: null };
   return { ...from, state: "failed", why: job?.row.outcome.fault ?? "the copy was not finished" };
 }

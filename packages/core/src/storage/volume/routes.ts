@@ -50,7 +50,8 @@ export const volumeRoutes = routeGroup("workloads", "What runs on the nodes.", {
     tenants: "own",
     summary: "Make a standalone volume",
     description:
-      "It changes nothing if the volume exists as asked. With `node`, the volume shows that node once its room is reserved. With `from`, it can be attached once `standalone.origin.state` is `copied`.",
+      "It changes nothing if the volume exists as asked. With `node`, the volume shows that node once its room is reserved. " +
+      "With `from`, it can be attached once `standalone.origin.state` is `copied`.",
     params: { id: Schema.String },
     payload: Schema.Struct(commands.createFields),
     command: (_world, request) => commands.CreateVolume.unparsed(request.params.id, request.payload),

@@ -18,7 +18,15 @@ async function start(...devices: readonly string[]) {
   const ask = (command: string, parameters = {}) => askMonitor(cwd, command, AbortSignal.timeout(60_000), parameters);
   await vi.waitFor(() => ask("query-status"), 60_000);
   const [file, volume] = [join(cwd, "disk.raw"), "pvc-0f8fad5b-d9cb-469f-a165-70867728950e"];
-  const disk = { drive: "plug24", format: "raw", isDevice: false, file, volume, sizeBytes: 4_096, plug: { slot: 24 } } as PluggedDisk;
+  const disk = {
+    drive: "plug24",
+    format: "raw",
+    isDevice: false,
+    file,
+    volume,
+    sizeBytes: 4_096,
+    plug: { slot: 24 },
+  } as PluggedDisk;
   const prepare = vi.fn<() => Promise<void>>(async () => writeFileSync(file, Buffer.alloc(4_096)));
   return { cwd, ask, disk, prepare };
 }

@@ -48,7 +48,9 @@ export async function plugDisk(runFolder: string, disk: PluggedDisk, prepare: ()
   const seen = await withQmp(runFolder, (monitor) => inspect(monitor, disk));
   if (!seen.hasBridge) throw new Error("an earlier release has started the machine; restart it once");
   if (seen.isOpen && seen.bytes < wholeSectors(disk.sizeBytes))
-    await withQmp(runFolder, (monitor) => monitor.ask("block_resize", { "node-name": disk.drive, size: wholeSectors(disk.sizeBytes) }));
+    await withQmp(runFolder, (monitor) =>
+      monitor.ask("block_resize", { "node-name": disk.drive, size: wholeSectors(disk.sizeBytes) }),
+    );
   if (seen.hasDevice) return;
   if (!seen.isOpen) await prepare();
   await withQmp(runFolder, async (monitor) => {
