@@ -75,11 +75,13 @@ export const feedRoutes = routeGroup("feeds", "Connections that stay open.", {
     method: "GET",
     path: "/v1/events",
     roles: readers,
+    tenants: "own",
     summary: "The log's entries, one a line",
     description:
       "From an index on; `for` narrows to one thing (node/n2); `follow` keeps the answer open, with empty lines as heartbeats. " +
       'With `progress` a heartbeat is {"index": N, "kind": "progress"}, and a member without a leader ends the feed. ' +
-      "Resume at the index after the last line. 410 `compacted` when entries from there are no longer held.",
+      "Resume at the index after the last line. 410 `compacted` when entries from there are no longer held. " +
+      "A tenant's people can only follow from now on, and get the events of their own workloads and volumes.",
     raw: "application/x-ndjson",
     query: {
       ...pageOfLog(eventsLimitMax),

@@ -46,7 +46,7 @@ export async function install(bench: Bench, order: InstallOrder): Promise<void> 
     disks.map(({ facts }) => facts),
   );
   const id = "fault" in resolved ? null : resolved.id;
-  const { attempt } = await cluster.call("begin", { plan: plan.digest, token: secrets.installToken, disk: id });
+  const { attempt } = await cluster.call("begin", { plan: plan.digest, token: secrets.installToken, disk: id, userData: true });
   const step = createStepRunner(bench, plan.digest);
   const digest = systemDigest(plan.system);
   const file = new SystemFile(cluster.download(digest, plan.systemBytes ?? 0), digest);
@@ -80,7 +80,10 @@ export async function install(bench: Bench, order: InstallOrder): Promise<void> 
         { key, credentials, addresses: bench.addresses },
         driver.builtAt,
       );
-      await driver.configure(identity);
+      await driver.configure({
+        ...identity,
+        ...(secrets.userData !== undefined && { userData: Buffer.from(secrets.userData, "base64") }),
+      });
       say(`the SSH host key is ${identity.hostKey.fingerprint}`);
     });
     await step("boot-loader", "installing the boot loader", async () => {

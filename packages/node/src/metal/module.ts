@@ -2,9 +2,10 @@
 import { defineModule } from "../cluster/module-contract.ts";
 import { startInstalls } from "./installs/service.ts";
 import { ArtifactService } from "../workloads/artifacts/service.ts";
+import type { MemberSecrets } from "../workloads/secrets/service.ts";
 
 export const metalModule = defineModule({
-  start: ({ artifacts }: { readonly artifacts: ArtifactService }) => ({
-    agentEndpoints: { installs: (ports) => startInstalls(ports, artifacts) },
+  start: ({ artifacts, secrets }: { readonly artifacts: ArtifactService; readonly secrets: MemberSecrets }) => ({
+    agentEndpoints: { installs: (ports) => startInstalls(ports, artifacts, secrets) },
   }),
 });

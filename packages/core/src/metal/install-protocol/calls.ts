@@ -38,6 +38,8 @@ export const signedDigest = (system: System): string => (system.driver === "imag
 export interface BootstrapSecrets {
   /** For one `begin` of this boot. */
   readonly installToken: string;
+  /** Base64, for the cloud-init of a claimed machine. */
+  readonly userData?: string;
 }
 
 /** With the key and the members' addresses, this is the identity in an agent's folder. */
@@ -86,10 +88,10 @@ export interface InstallCalls {
   readonly order: { readonly request: { readonly after?: string }; readonly answer: Order & { readonly tag: string } };
   /**
    * The installer writes to no disk before this call is answered. `disk`: the id of the first of `plan.wipes` as the installer resolves it
-   * again, or null.
+   * again, or null. `userData`: it passes on that of the order, which an image before 0.6.0 would drop.
    */
   readonly begin: {
-    readonly request: { readonly plan: string; readonly token: string; readonly disk: string | null };
+    readonly request: { readonly plan: string; readonly token: string; readonly disk: string | null; readonly userData?: true };
     readonly answer: { readonly attempt: number };
   };
   /** A step has started; `step` is lower-case words and hyphens. With `error` it has failed, which ends the attempt, and with `final` the plan. */

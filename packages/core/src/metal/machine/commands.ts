@@ -2,12 +2,13 @@
 import * as Schema from "effect/Schema";
 import { TokenId } from "../../cluster/agent-token/commands.ts";
 import { Sha256 } from "../../cluster/agent-token/events.ts";
-import { GroupName } from "../../kernel/labels.ts";
+import { GroupName, Labels } from "../../kernel/labels.ts";
 import { Reason, Stamp } from "../../cluster/agent/events.ts";
 import { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
 import { DiskId } from "../install-protocol/objects.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { diagnostic, hex, listOf, NodeName, text } from "../../kernel/fields.ts";
+import { SecretPath } from "../../workloads/secret/events.ts";
 import { BootId, StepName, SystemReport } from "./events.ts";
 
 const operator = { roles: ["operator"], id: NodeName } as const;
@@ -43,6 +44,13 @@ export const FailMachine = defineCommand({ ...operator, type: "FailMachine", fie
 export const ForgetMachine = defineCommand({ ...operator, type: "ForgetMachine", fields: {} });
 /** The id is the node's name. Answer `{machine}`. */
 export const AdoptMachine = defineCommand({ ...operator, type: "AdoptMachine", fields: {} });
+
+/** `labels`: those that the machine must have. `userData`: the path of a secret. */
+export const claimFields = { class: GroupName, labels: Schema.optional(Labels), userData: Schema.optional(SecretPath) };
+/** The id of these two is the claim's name. This approves a free machine of the class, unless the claim has one. Answer `{machine}`. */
+export const ClaimMachine = defineCommand({ ...operator, id: GroupName, type: "ClaimMachine", fields: claimFields });
+/** Calls off the installation of the claim's machine, or releases that machine. The claim ends when its disks are wiped. */
+export const EndMachineClaim = defineCommand({ ...operator, id: GroupName, type: "EndMachineClaim", fields: {} });
 
 /** Takes every step that needs no operator. */
 export const AdvanceMachine = defineCommand({ ...member, type: "AdvanceMachine", fields: {} });

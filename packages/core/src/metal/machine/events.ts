@@ -8,6 +8,7 @@ import { MachineIdentity } from "../hardware/inventory.ts";
 import { DesiredSystem, DiskId, InstallPlan, NodeAssignment, WipePlan } from "../install-protocol/objects.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { ClusterId, Index, matching, NodeName, text } from "../../kernel/fields.ts";
+import { SecretPath } from "../../workloads/secret/events.ts";
 
 const event = <const T extends string, const F extends Readonly<Record<string, Schema.Codec<unknown, unknown>>>>(
   type: T,
@@ -62,6 +63,10 @@ export const SystemReport = Schema.Struct({
   fault: Schema.NullOr(text(500)),
 });
 
+/** Who has taken a machine out of its class for their own use. `userData`: the path of a secret that its cloud-init gets. */
+export const Claim = Schema.Struct({ name: GroupName, userData: Schema.NullOr(SecretPath) });
+export type Claim = typeof Claim.Type;
+
 /** What a backup keeps of a machine: its identity, and its node if it has served. Never a plan, a consent or a token. */
 export const Kept = Schema.Struct({
   identity: MachineIdentity,
@@ -73,6 +78,8 @@ export const Kept = Schema.Struct({
       agentKey: Sha256,
       system: Schema.NullOr(DesiredSystem),
       systemDisk: Schema.NullOr(DiskId),
+      /** Feature level 6. */
+      claim: Schema.optionalKey(Claim),
     }),
   ),
 });
@@ -135,6 +142,7 @@ export const MachineRequestMade = event("MachineRequestMade", {
   force: Schema.Boolean,
   wasDrained: Schema.Boolean,
 });
+export const MachineClaimSet = defineEvent({ type: "MachineClaimSet", v: 1, level: 6, fields: { claim: Schema.NullOr(Claim) } });
 export const MachineRequestCancelled = event("MachineRequestCancelled", {});
 /** Its agent is to reboot into the installer, from this boot. */
 export const MachineRebootOrdered = event("MachineRebootOrdered", { boot: Schema.NullOr(text(64)) });
@@ -192,5 +200,6 @@ export const machineEvents = [
   InstallAttemptFailed,
   MachineAgentCertified,
   MachineSystemReported,
+  MachineClaimSet,
 ];
 export type MachineEvent = EventOf<(typeof machineEvents)[number]>;

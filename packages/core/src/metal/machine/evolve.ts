@@ -31,11 +31,21 @@ export function evolveMachine(
   const isLegal = transition === undefined ? before !== undefined : transition.from.includes(before?.phase ?? null);
   if (!isLegal) throw new Error(`${event.type} is not legal for machine ${event.id}, which is ${before?.phase ?? "unknown"}`);
   const row = before ?? blank(context);
-  if (transition === undefined) return { ...row, ...changeWithinPhase(row, event as Exclude<typeof event, PhaseEvent>, context) };
+  if (event.type === "MachineClaimSet") return event.claim === null ? unclaimed(row) : { ...row, claim: event.claim };
+  if (transition === undefined)
+    return withValidClaim({ ...row, ...changeWithinPhase(row, event as Exclude<typeof event, PhaseEvent>, context) });
   if (transition.to === null) return undefined;
   const since = transition.to === row.phase ? row.since : context.at;
-  return { ...row, phase: transition.to, since, ...changeOfPhase(row, event as PhaseEvent, context) };
+  return withValidClaim({ ...row, phase: transition.to, since, ...changeOfPhase(row, event as PhaseEvent, context) });
 }
+
+/** A claim ends with the machine's assignment, or with the permission to install it. So its next user never gets the last one's data. */
+function withValidClaim(row: MachineRow): MachineRow {
+  const isOver = row.assignment === null || (row.phase === "commissioned" && (row.approval ?? row.consent) === null);
+  return row.claim !== undefined && isOver ? unclaimed(row) : row;
+}
+
+const unclaimed = ({ claim: _claim, ...row }: MachineRow): MachineRow => row;
 
 function changeOfPhase(row: MachineRow, event: PhaseEvent, { at }: EventContext): Change {
   switch (event.type) {
@@ -101,7 +111,7 @@ function changeOfPhase(row: MachineRow, event: PhaseEvent, { at }: EventContext)
 
 function changeWithinPhase(
   row: MachineRow,
-  event: Exclude<MachineEvent, PhaseEvent | { readonly type: "MachineRestored" }>,
+  event: Exclude<MachineEvent, PhaseEvent | { readonly type: "MachineRestored" | "MachineClaimSet" }>,
   { index, at, actor }: EventContext,
 ): Change {
   const by = `${actor.role}:${actor.name}`;

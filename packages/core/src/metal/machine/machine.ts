@@ -4,6 +4,8 @@ import type { MachineView } from "../install-protocol/installed.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { attemptRules } from "./attempts.ts";
+import { claimRoutes } from "./claim-routes.ts";
+import { claimRules } from "./claims.ts";
 import { ReportMachine } from "./commands.ts";
 import { machineConditions } from "./conditions.ts";
 import { machineController } from "./controller.ts";
@@ -32,10 +34,10 @@ const view: NounView<MachineRow, MachineView> = {
 export const machine = defineNoun({
   ...machines,
   events: machineEvents,
-  commands: [...enrollmentRules, ...attemptRules, ...verbRules],
+  commands: [...enrollmentRules, ...attemptRules, ...verbRules, ...claimRules],
   evolve: evolveMachine,
   controller: machineController,
-  routes: [machineRoutes],
+  routes: [machineRoutes, claimRoutes],
   view,
   backup: machineBackup,
   conditions: machineConditions,

@@ -2,11 +2,24 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
-import { Kept, MachineRestored } from "./events.ts";
+import { Kept, MachineClaimSet, MachineRestored } from "./events.ts";
 import type { MachineRow } from "./state.ts";
 
-function toKeptState({ identity, phase, serves, assignment, agentKey, system, systemDisk, keptAddress }: MachineRow): Kept {
-  const serving = serves && assignment !== null && agentKey !== null ? { assignment, agentKey, system, systemDisk } : null;
+function toKeptState({
+  identity,
+  phase,
+  serves,
+  assignment,
+  agentKey,
+  system,
+  systemDisk,
+  keptAddress,
+  claim,
+}: MachineRow): Kept {
+  const serving =
+    serves && assignment !== null && agentKey !== null
+      ? { assignment, agentKey, system, systemDisk, ...(claim && { claim }) }
+      : null;
   return { identity, retired: phase === "retired", ...(keptAddress !== null && { keptAddress }), serving };
 }
 
@@ -17,6 +30,7 @@ export const machineBackup: BackupCodec<MachineRow> = {
   wanted: toKeptState,
   observed: ({ identity: _identity, ...observed }) => observed,
   row: (wanted, observed) => ({ ...(observed as MachineRow), identity: (wanted as Kept).identity }),
+  level: (wanted) => ((wanted as Kept).serving?.claim === undefined ? MachineRestored : MachineClaimSet).level,
   restore: (id, now, wanted) => {
     if (wanted === undefined) return "machines are not removed by a restore: aether machine retire MACHINE does it";
     return decoded(Kept, wanted, (kept) => {

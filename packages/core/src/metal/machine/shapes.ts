@@ -46,6 +46,8 @@ export const MachineShown = named(
     disks: Schema.Literals(["clean", "dirty", "system"]),
     inventory: maybe({ version: Count, digest: Text, changed: Schema.Boolean }),
     system: Schema.NullOr(DesiredSystem),
+    /** The name of the claim that has it. */
+    claim: Schema.optionalKey(Text),
     /** The boot id of its agent's last report. */
     boot: Name,
     version: Count,

@@ -67,6 +67,7 @@ export function showMachine(world: World, { id, row, version }: Stored<MachineRo
     disks,
     inventory: inventory && { ...inventory, changed: row.hardwareChanged },
     system,
+    ...(row.claim && { claim: row.claim.name }),
     boot: report?.stamp.boot ?? null,
     version,
   };

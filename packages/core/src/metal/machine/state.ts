@@ -5,7 +5,7 @@ import { imageTokens } from "../image-token/state.ts";
 import type { DesiredSystem, NodeAssignment, Plan } from "../install-protocol/objects.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import type { Choice, Consent, FailureReason, Purpose, SystemReport } from "./events.ts";
+import type { Choice, Claim, Consent, FailureReason, Purpose, SystemReport } from "./events.ts";
 import { machineTimes } from "./limits.ts";
 import type { Phase } from "./transitions.ts";
 
@@ -69,6 +69,8 @@ export interface MachineRow {
   /** The order to its agent to reboot into the installer: the log index of the order, and the boot that is to end. */
   readonly reboot: { readonly id: number; readonly boot: string | null } | null;
   readonly rescueEnded: boolean;
+  /** From its approval until it is wiped, retired or no longer to be installed. */
+  readonly claim?: Claim;
 
   readonly plan: Plan | null;
   /** The one live install token. It takes a slot: one of the installations that may run at once. */
@@ -125,6 +127,8 @@ export const machines: Table<
   | "slot"
   | "artifact"
   | "uses"
+  | "claim"
+  | "secret"
 > = {
   name: "machine",
   indexes: {
@@ -137,6 +141,8 @@ export const machines: Table<
     address: ({ assignment }) => one(assignment?.address),
     kept: ({ keptAddress }) => one(keptAddress),
     addressed: ({ assignment }) => (assignment === null || assignment.address === null ? [] : [assignment.class]),
+    claim: ({ claim }) => one(claim?.name),
+    secret: ({ claim }) => one(claim?.userData),
     disk: ({ systemDisk }) => one(systemDisk),
     slot: ({ grant }) => (grant === null ? [] : ["taken"]),
     artifact: ({ plan }) => (plan?.action === "install" && plan.system.driver === "image" ? [plan.system.digest] : []),

@@ -270,7 +270,7 @@ function recordRequest(tx: MachineTx, purpose: events.Purpose, force: boolean, r
   if (tx.row.phase === "active") tx.add(events.MachineDrainStarted.of(tx.id, {}));
 }
 
-function reprovision(tx: MachineTx, purpose: "reinstall" | "release" | "retire", asked: Asked): Decision {
+export function reprovision(tx: MachineTx, purpose: "reinstall" | "release" | "retire", asked: Asked): Decision {
   const { phase, plan } = tx.row;
   if (plan !== null)
     return tx.row.request?.purpose === purpose
@@ -325,7 +325,7 @@ function retire(tx: MachineTx, asked: typeof commands.RetireMachine.Type): Decis
   return decided(tx, { disks: [] });
 }
 
-function cancel(tx: MachineTx): Decision {
+export function cancel(tx: MachineTx): Decision {
   const { phase, plan, request: asked, consent: given, approval } = tx.row;
   const why = `${tx.actor} cancelled it`;
   if (phase === "rescue") return illegal(tx, `aether machine rescue ${tx.id} --end`);

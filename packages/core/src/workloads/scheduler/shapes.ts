@@ -119,6 +119,8 @@ export const WorkloadShown = named(
     ...summary,
     version: Count,
     spec: WorkloadSpec,
+    /** Who has applied it with an owner's name. */
+    owner: Schema.optionalKey(Text),
     /** Those that hold a reservation, and those that have finished this run. */
     instances: Schema.Array(InstanceShown),
     /** Other placements that have ended, newest first. Their nodes still have their logs. */

@@ -7,6 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/cut-off.ts";
 import type { StopReason } from "../placement/events.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
+import { ownerships } from "../../sources/ownership/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
@@ -27,10 +28,13 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
   const attachedVolumes = world
     .by(volumes, "user", workload.id)
     .flatMap(({ id, row }) => (row.attachedTo === undefined ? [] : { id, instance: row.attachedTo }));
+  // The row may be left from another tenant's workload of this name.
+  const ownership = world.get(ownerships, `${workloads.name}/${workload.id}`)?.row;
   return {
     ...summariseWorkload(world, workload, now, plan),
     version: workload.version,
     spec: workload.row.spec,
+    ...(ownership?.tenant === (workload.row.spec.tenant ?? null) && { owner: ownership.owner }),
     instances: Array.from(current, (each) => ({
       ...showInstance(world, each),
       ...showCutOff(each.row, choose),

@@ -20,8 +20,8 @@ export interface FeedQuery {
   readonly follow: boolean;
   /** Heartbeats say how far the feed has looked, and a member without a leader ends it. */
   readonly progress?: true;
-  /** What the reader may see of an entry. Default: all. */
-  readonly censor?: (entry: RecordedEntry) => RecordedEntry;
+  /** What the reader may see of an entry, if anything. Default: all. */
+  readonly censor?: (entry: RecordedEntry) => RecordedEntry | undefined;
 }
 
 export const feedLimitDefault = 1_000;
@@ -126,7 +126,10 @@ export function followEvents(store: EventStore, query: FeedQuery, res: ServerRes
   return stop;
 }
 
-const formatLine = ({ censor }: FeedQuery, entry: RecordedEntry): string => `${renderEntry(censor?.(entry) ?? entry)}\n`;
+function formatLine({ censor }: FeedQuery, entry: RecordedEntry): string {
+  const shown = censor === undefined ? entry : censor(entry);
+  return shown === undefined ? "" : `${renderEntry(shown)}\n`;
+}
 
 function startFeed(res: ServerResponse, index: number, first: number): void {
   res.writeHead(200, {

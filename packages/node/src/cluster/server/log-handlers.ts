@@ -1,14 +1,22 @@
 /** Handlers of the routes that read the event log. */
 import { feedRoutes, logRoutes } from "@aether/core/internal/api/log-routes";
-import { reject } from "@aether/core/internal/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { World } from "@aether/core/internal/kernel/world";
+import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
 import { mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
 import type { OperationDeps } from "../gateway/operations.ts";
-import { feedsMax, followEvents, parseFeedQuery, sendEvents } from "../../base/http/events-feed.ts";
+import { feedsMax, followEvents, parseFeedQuery, sendEvents, type FeedQuery } from "../../base/http/events-feed.ts";
 import { handleLong, handleRaw, type Handler } from "./handler.ts";
 import { listAudit, listHistory } from "./lists.ts";
 
+/** So that no tenant, nor all of them, takes every feed of a member. */
+const tenantFeedsMax = { each: 16, all: feedsMax - 64 };
+
 export function logHandlers(): Handler<OperationDeps>[] {
   let feeds = 0;
+  const tenantFeeds = new Map<object, string>();
   return [
     handleLong(logRoutes.routes.history, (d, { params, query, caller }) => listHistory(d, params.noun, params.id, query, caller)),
     handleLong(logRoutes.routes.audit, (d, { query, caller }) => listAudit(d, query, caller)),
@@ -16,10 +24,33 @@ export function logHandlers(): Handler<OperationDeps>[] {
       const query = parseFeedQuery(call.url.searchParams);
       if ("rejected" in query) return query;
       if (feeds >= feedsMax) return reject("too_many", `${feedsMax} feeds are open at this node`, "ask another node, or later");
+      const tenant = tenantOf(call.caller);
+      const refusal = tenant === undefined ? null : tenantRefusal(query, [...tenantFeeds.values()], tenant);
+      if (refusal !== null) return refusal;
       feeds++;
-      res.once("close", () => feeds--);
+      res.once("close", () => {
+        feeds--;
+        tenantFeeds.delete(res);
+      });
+      if (tenant !== undefined) {
+        tenantFeeds.set(res, tenant);
+        return void followEvents(store, { ...query, censor: (entry) => ownEntry(store.world, call.caller, entry) }, res);
+      }
       const allowed = mayReadEvidence(call.caller) ? query : { ...query, censor: withoutEvidence };
       return query.follow ? void followEvents(store, allowed, res) : sendEvents(store, allowed, res);
     }),
   ];
+}
+
+/** `open`: the tenant of each open feed. Reading the past would have a member walk the whole log for a few events, and `limit` count others'. */
+function tenantRefusal({ follow, from, limit, thing }: FeedQuery, open: readonly string[], tenant: string): Rejection | null {
+  if (!follow || (from ?? limit ?? thing) !== null)
+    return reject("forbidden", "a tenant's people may only follow the log from now on", "see: aether workload history NAME");
+  const isFull = open.length >= tenantFeedsMax.all || open.filter((each) => each === tenant).length >= tenantFeedsMax.each;
+  return isFull ? reject("too_many", "this node has no more feeds for your tenant", "close one, or ask another node") : null;
+}
+
+function ownEntry(world: World, caller: Identity, entry: RecordedEntry): RecordedEntry | undefined {
+  const events = ownEvents(world, caller, entry.index, entry.events);
+  return events.length === 0 ? undefined : { ...entry, events };
 }

@@ -207,3 +207,25 @@ it.skipIf(!existsSync(join(validators, "usr/libexec/netplan/generate")))(
     }
   },
 );
+
+const readVendorData = `
+import json, sys
+from cloudinit import helpers, user_data
+parts = user_data.UserDataProcessor(helpers.Paths({})).process(open("seed/vendor-data").read())
+json.dump({part.get_content_type(): part.get_payload(decode=True).decode() for part in parts.get_payload()}, sys.stdout)`;
+
+it.skipIf(!existsSync(validators))(
+  "a claim's user data is passed on unchanged, and cloud-init finds our own setup beside it",
+  () => {
+    const [host, userData] = [new FakeRoot(), Buffer.from("## template: jinja\n#cloud-config\nbootcmd: [ä]\n")];
+    const identity = { hostName: "no", hostKey: makeHostKey(), agentFiles: [], userData };
+    const files = seedFiles(planFor(Buffer.alloc(0)), identity, "uuid");
+    expect(files["user-data"]).toEqual(userData);
+    host.put("seed", files);
+    const python = ["env", `PYTHONPATH=${validators}/usr/lib/python3/dist-packages`, "/usr/bin/python3"];
+    expect(JSON.parse(host.tool([...python, "-c", readVendorData]))).toEqual({
+      "text/cloud-boothook": expect.stringMatching(/^#!\/bin\/sh\n.*aether-first-boot/),
+      "text/cloud-config": expect.stringContaining('"hostname": "no"'),
+    });
+  },
+);

@@ -18,7 +18,7 @@ export function seedFiles(
   identity: Identity,
   seedUuid: string,
   hasNetplan = false,
-): Readonly<Record<string, string>> {
+): Readonly<Record<string, string | Buffer>> {
   const { hostName, hostKey, agentFiles } = identity;
   const userData = {
     hostname: hostName,
@@ -38,10 +38,18 @@ export function seedFiles(
     "meta-data": yaml({ "instance-id": `aether-${plan.digest.slice(0, 16)}`, "local-hostname": hostName }),
     "user-data": `#cloud-config\n${yaml(userData)}`,
     "network-config": yaml(netplan(plan.network, hasNetplan)),
+    ...(identity.userData && { "user-data": identity.userData, "vendor-data": vendorData(userData) }),
     "first-boot.sh": firstBoot(identity),
     ...Object.fromEntries(agentFiles.map(({ content }, at) => [`identity/${at}`, content])),
   };
 }
+
+/** Our own configuration beside a user's. Each key of that replaces the vendor's, so what installs the agent is a boothook, which no key does. */
+const vendorData = ({ bootcmd, ...config }: { readonly bootcmd: readonly string[] }): string =>
+  `#cloud-config-archive\n${yaml([
+    { type: "text/cloud-boothook", content: `#!/bin/sh\n${bootcmd.join("\n")}\n` },
+    { type: "text/cloud-config", content: `#cloud-config\n${yaml(config)}` },
+  ])}`;
 
 /** Escapes all but ASCII: YAML allows fewer unescaped characters than JSON does, and no surrogate pairs. */
 const yaml = (value: object): string =>

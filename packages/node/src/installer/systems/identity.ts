@@ -22,6 +22,8 @@ export interface Identity {
   readonly hostKey: HostKey;
   /** The agent's key and identity, and last the machine file. */
   readonly agentFiles: readonly PlantedFile[];
+  /** Of a claimed machine, whose system has cloud-init. */
+  readonly userData?: Buffer;
 }
 
 export interface AgentAccess {

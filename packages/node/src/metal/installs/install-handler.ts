@@ -2,10 +2,12 @@
 import { createHmac, hash } from "node:crypto";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
-import type { AgentCredentials } from "@aether/core/internal/metal/install-protocol/calls";
+import type { AgentCredentials, CallAnswer } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import * as commands from "@aether/core/internal/metal/machine/commands";
 import { announceAgain, tokenRefusal } from "@aether/core/internal/metal/machine/announce";
+import { userDataOf } from "@aether/core/internal/metal/machine/claims";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { machines } from "@aether/core/internal/metal/machine/state";
 import { deadlineMs, type SessionPorts } from "../../cluster/agent-sessions/ports.ts";
 import { OrderPolls } from "./polls.ts";
@@ -16,6 +18,8 @@ export type InstallHandlerPorts = Pick<
 > & {
   /** 32 hex digits. */
   readonly drawNonce: () => string;
+  /** Without it, a claimed machine that has user data is not installed. */
+  readonly readSecret?: (path: string) => Promise<FetchedSecret | undefined>;
 };
 
 /** `key`: the secret that identifies one boot of an installer, sent as its bearer token. `isOpen`: whether the caller still waits. */
@@ -34,6 +38,7 @@ const sha256 = (text: unknown): string => hash("sha256", typeof text === "string
  */
 const installToken = (key: string, nonce: string): string => createHmac("sha256", key).update(nonce).digest("hex");
 const notReady = reject("not_ready", "the cluster is not ready for agents yet");
+const oldImage = reject("conflict", "its image is older than 0.6.0, and would drop the user data", "build a new image");
 
 export class InstallHandler {
   readonly #p: InstallHandlerPorts;
@@ -58,8 +63,8 @@ export class InstallHandler {
     switch (call) {
       case "facts":
         return submit(commands.RecordMachineFacts, { facts: body["facts"] });
-      case "order":
-        return this.#polls.next({ id, key, after: body["after"], isOpen: caller.isOpen }, async (digest) => {
+      case "order": {
+        const order = await this.#polls.next({ id, key, after: body["after"], isOpen: caller.isOpen }, async (digest) => {
           const nonce = this.#p.drawNonce();
           const issued = await submit(commands.IssueInstallToken, {
             plan: digest,
@@ -69,8 +74,14 @@ export class InstallHandler {
           // A repeated call is answered with the nonce that is already in the log, and not with the one just drawn.
           return "nonce" in issued ? installToken(caller.key, String(issued.nonce)) : (issued as Rejection);
         });
-      case "begin":
-        return submit(commands.BeginInstall, { plan, disk, hash: sha256(body["token"]) });
+        return this.#withUserData(id, order);
+      }
+      case "begin": {
+        if (this.#userDataOf(id) === undefined || body["userData"] === true)
+          return submit(commands.BeginInstall, { plan, disk, hash: sha256(body["token"]) });
+        await submit(commands.FailInstallStep, { plan, step: "check", final: true, error: oldImage.message });
+        return oldImage;
+      }
       case "step": {
         const { step, error, final = false } = body;
         if (error === undefined) return submit(commands.StartInstallStep, { plan, step });
@@ -97,6 +108,18 @@ export class InstallHandler {
     if (known !== undefined) return known;
     const barrier = await this.#p.gateway.barrier(deadlineMs);
     return typeof barrier === "number" ? (find() ?? announceAgain) : barrier;
+  }
+
+  #userDataOf(id: string): string | undefined {
+    return userDataOf(this.#p.store.world.get(machines, id)?.row);
+  }
+
+  async #withUserData(id: string, order: CallAnswer<"order"> | Rejection): Promise<CallAnswer<"order"> | Rejection> {
+    const path = this.#userDataOf(id);
+    if (path === undefined || "rejected" in order || order.order !== "install") return order;
+    const secret = (await this.#p.readSecret?.(path)) ?? { fault: "this member has no secrets" };
+    if ("fault" in secret) return reject("not_ready", `the machine's user data cannot be read: ${secret.fault}`);
+    return { ...order, secrets: { ...order.secrets, userData: secret.value } };
   }
 
   async #announce({ key, address }: Caller, { token, identity, boot }: Body): Promise<object | Rejection> {

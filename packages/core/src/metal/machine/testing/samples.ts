@@ -103,6 +103,7 @@ export const samples = [
     system: system.digest,
     fault: null,
   }),
+  e.MachineClaimSet.of(id, { claim: { name: "shop-1", userData: "shop/user-data" } }),
   InventoryStored.of(`${id}/1`, { facts, source: "installer" }),
   InventoryForgotten.of(`${id}/1`, {}),
 ];

@@ -81,7 +81,7 @@ async function carryOut(
 ): Promise<void> {
   const { digest: plan, wipes, machine } = order.plan;
   const disk = resolvedDisk(order.plan, box.facts.disks);
-  if (isRefused(await call("begin", { plan, token: order.secrets.installToken, disk })) || disk === null) return;
+  if (isRefused(await call("begin", { plan, token: order.secrets.installToken, disk, userData: true })) || disk === null) return;
   const take = async (step: string): Promise<boolean> => {
     if (isRefused(await call("step", { plan, step }))) return false;
     const error = await work?.(step, order.plan);
