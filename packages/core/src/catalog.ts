@@ -163,6 +163,7 @@ const entries = [
   ["InstallAttemptFailed", { noun: "machine", times: [] }],
   ["MachineAgentCertified", { noun: "machine", times: [] }],
   ["MachineSystemReported", { noun: "machine", times: [] }],
+  ["MachineClaimSet", { noun: "machine", times: [] }],
   ["InventoryStored", { noun: "inventory", times: [] }],
   ["InventoryForgotten", { noun: "inventory", times: [] }],
   ["TenantSet", { noun: "tenant", times: [] }],

@@ -143,6 +143,11 @@ export const clientRoutes = {
     forget: "POST /v1/machines/{name}/forget",
     adopt: "POST /v1/nodes/{name}/adopt",
   },
+  machineClaims: {
+    get: "GET /v1/machine-claims/{name}",
+    claim: "PUT /v1/machine-claims/{name}",
+    end: "DELETE /v1/machine-claims/{name}",
+  },
   tenants: {
     list: "GET /v1/tenants",
     get: "GET /v1/tenants/{name}",
@@ -412,6 +417,9 @@ export const clientRoutes = {
   rebalance: {
     plan: "GET /v1/rebalance",
   },
+  failureDomains: {
+    list: "GET /v1/failure-domains",
+  },
   nodes: {
     list: "GET /v1/nodes",
     get: "GET /v1/nodes/{name}",
@@ -492,6 +500,7 @@ export interface DeclaredGroups {
   declarations: typeof import("../metal/fleet-file/routes.ts").declarationRoutes;
   imageTokens: typeof import("../metal/image-token/routes.ts").imageTokenRoutes;
   machines: typeof import("../metal/machine/routes.ts").machineRoutes;
+  machineClaims: typeof import("../metal/machine/claim-routes.ts").claimRoutes;
   tenants: typeof import("../workloads/tenant/routes.ts").tenantRoutes;
   workloads: typeof import("../storage/volume/routes.ts").volumeRoutes &
     typeof import("../workloads/workload/routes.ts").workloadRoutes;
@@ -534,6 +543,7 @@ export interface DeclaredGroups {
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
+  failureDomains: typeof import("../metal/machine/failure-domain-routes.ts").failureDomainRoutes;
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;
   verdict: typeof import("../monitoring/health/routes.ts").verdictRoutes;
