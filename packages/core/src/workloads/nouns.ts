@@ -9,6 +9,7 @@ import { secretStore } from "./secret-store/secret-store.ts";
 import { secretStoreOutage } from "./secret-store-outage/secret-store-outage.ts";
 import { secretVersion } from "./secret-version/secret-version.ts";
 import { workloadGrant } from "./secret/grants.ts";
+import { imageRoutes } from "./secret/image-routes.ts";
 import { memberSecretUsers } from "./secret/member-users.ts";
 import { tenant } from "./tenant/tenant.ts";
 import { workload } from "./workload/workload.ts";
@@ -30,6 +31,6 @@ export const workloadsDomain: Domain = {
     nic,
     addressHold,
   ],
-  routes: [rebalanceRoutes],
+  routes: [rebalanceRoutes, imageRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],
 };

@@ -16,6 +16,7 @@ import { ArtifactService } from "./artifacts/service.ts";
 import { accessHandlers } from "./exec/handlers.ts";
 import { StreamService } from "./exec/service.ts";
 import { relayMigrations } from "./migration/relay.ts";
+import { imageHandlers } from "./registry/handlers.ts";
 import { workloadController, type AuctionPorts } from "./scheduler/controller.ts";
 import { migrationAuctionController } from "./scheduler/migration-auctions.ts";
 import { auctionHandlers } from "./scheduler/handlers.ts";
@@ -81,7 +82,7 @@ export const workloadsModule = defineModule({
   handlers: (serve) => {
     serve(artifactHandlers, (s) => s.artifacts);
     serve([...auctionHandlers, ...usageHandlers], (s) => ({ ...s.operations, agents: s.agents }));
-    serve(secretHandlers, (s) => ({ ...s.operations, secrets: s.secrets }));
+    serve([...secretHandlers, ...imageHandlers], (s) => ({ ...s.operations, secrets: s.secrets }));
     serve(rotationHandlers, (s) => ({ ...s.operations, tls: s.daemon.tls, rotation: s.rotation }));
     serve(accessHandlers(), (s) => s.access);
   },

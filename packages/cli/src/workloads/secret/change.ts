@@ -1,14 +1,15 @@
 /** `aether secret set|remove|reseal`. */
 import { randomUUID } from "node:crypto";
+import { parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { decodeOrFail } from "../../base/terminal/text-file.ts";
 import { withSecrets } from "./connection.ts";
-import { parseSecretPath } from "./show.ts";
+import { loginName, parseSecretPath } from "./show.ts";
 import { readValue } from "./value.ts";
 
 const namedMax = 10;
@@ -16,6 +17,8 @@ const resealMs = 300_000;
 
 export const set: Run = async (call, shell) => {
   const [name, value] = [parseSecretPath(call), await readValue(call, shell)];
+  if (loginName.test(call.arg("name")) && parseLogin(value.toString()) === null)
+    throw usage("a registry's login is USER:PASSWORD", "write the user's name, a colon, and the password or token");
   return withSecrets(call, shell, async (api) => {
     const body = { base64: value.toString("base64") };
     const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));

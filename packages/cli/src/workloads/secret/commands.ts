@@ -16,6 +16,7 @@ export const secretCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether secret set db/password -", about: "type it, or pipe it in" },
       { line: "aether secret set web/tls.key @tls.key", about: "" },
+      { line: "aether secret set registries/ghcr.io -", about: "USER:PASSWORD, with which nodes pull images" },
     ],
     args: [name, source("the value")],
     flags: [],

@@ -1,5 +1,6 @@
 /** `aether secret list|history`. */
 import { SecretPath } from "@aether/core/internal/workloads/secret/events";
+import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -27,8 +28,14 @@ const historyColumns: readonly Column<SecretShown["history"][number]>[] = [
   { title: "BY", cell: ({ by }) => by },
 ];
 
+/** A registry's login. Its host has a dot or a port, and may be written as in an image's name. */
+export const loginName = /^(?:tenants\/([^/]+)\/)?registries\/(?:https?:\/\/)?([\w-]+(?:\.[\w-]+)+(?::\d+)?|localhost(?:[:_]\d+)?|[\w-]+:\d+|\[[\da-f:]+\](?::\d+)?)\/?$/;
+
 /** The error does not quote the argument, which may be a secret's value typed in the wrong place. */
-export const parseSecretPath = (call: Invocation): string => checked(call, "the name", SecretPath, call.arg("name"));
+export function parseSecretPath(call: Invocation): string {
+  const [, tenant, host] = loginName.exec(call.arg("name")) ?? [];
+  return checked(call, "the name", SecretPath, host === undefined ? call.arg("name") : loginPath(host, tenant));
+}
 
 export const list: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {

@@ -29,6 +29,7 @@ export async function pinnedSpec(
     if (!known.has(key)) known.set(key, find());
     return known.get(key) as Promise<A>;
   };
+  const tenant = await remembered("tenant", () => ownTenant(connection.context));
   const pinFile = async (path: string) =>
     uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
   const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
@@ -37,7 +38,10 @@ export async function pinnedSpec(
       return key === "artifact" ? withRunnable(file, text, processors, pinFile) : withUploadFile(text, pinFile);
     if (from === "build")
       return pinFile(await (await import("../artifact/build-image.ts")).buildImage(text, file.build ?? {}, shell));
-    if (from === "registry") return { reference: await (await import("../registry/pin-image.ts")).pinImage(text, shell.env) };
+    if (from === "registry") {
+      const { pinWorkloadImage } = await import("../registry/pin-image.ts");
+      return { reference: await pinWorkloadImage(text, file.tenant ?? tenant, connection.api, shell) };
+    }
     return resolveArtifact(connection, text).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
       const other =
@@ -51,10 +55,9 @@ export async function pinnedSpec(
   // Builds and uploads take longest, so a wrong name is found before them.
   const isSlow = ({ from }: Source): number => Number(from === "file" || from === "build");
   for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b))) {
-    const use = isSlow(source) ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool] : [];
+    const use = isSlow(source) ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool] : [file.tenant];
     Object.assign(pinned, { [source.key]: await remembered([source.from, source.text, use], () => pin(source)) });
   }
-  const tenant = await remembered("tenant", () => ownTenant(connection.context));
   const { limitsRollouts, ...plain } = toSpec(file, pinned);
   const spec = limitsRollouts === true && (await readFeatureLevel(connection.api)) >= 6 ? { ...plain, limitsRollouts } : plain;
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);

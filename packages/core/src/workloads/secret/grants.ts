@@ -7,6 +7,7 @@ import { placements } from "../placement/state.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
+import { loginPathsOf } from "./registry-login.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 
 export const workloadGrant: SecretGrant = {
@@ -16,7 +17,9 @@ export const workloadGrant: SecretGrant = {
       .filter(({ row }) => row.incarnation === world.get(agents, agent)?.row.incarnation);
     return [...own, ...incomingAt(world, agent)].flatMap(({ row }) => {
       const template = row.stop === null ? templateOf(world, row) : undefined;
-      return template === undefined ? [] : secretPathsOf(template, row.tenant);
+      if (template === undefined) return [];
+      const logins = [template.image, row.preload?.image].flatMap((image) => loginPathsOf(image, row.tenant));
+      return [...secretPathsOf(template, row.tenant), ...logins];
     });
   },
   usersOf: (world, path) =>

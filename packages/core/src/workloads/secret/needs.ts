@@ -4,6 +4,7 @@ import { isolationNeeds } from "../placement/isolation.ts";
 import { requiredCapabilities } from "../spec/needs.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
+import { loginPathsOf } from "./registry-login.ts";
 import { sealedAt } from "./state.ts";
 import { vmNetworks } from "../network/state.ts";
 
@@ -15,6 +16,8 @@ export function needsIn(world: World, { template, tenant }: WorkloadSpec, worklo
   const needs = [
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
+    // An older agent would pull without the login, and share the image with all tenants.
+    ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined) ? ["level-6:a registry's login"] : []),
     ...(network ? [`network:${network.interface ?? ""}:${network.vlan ?? ""}`] : []),
   ];
   return [
