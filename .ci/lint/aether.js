@@ -188,6 +188,7 @@ const ownHttpClients = [
   "node/src/agent/delivery/ingress/builtin/",
   "node/src/agent/maintenance/rollout/host-health.ts",
   "node/src/agent/workloads/resources/health-check.ts",
+  "node/src/agent/workloads/runtime/container/docker/api.ts",
   "node/src/agent/workloads/runtime/vm/firecracker.ts",
   "node/src/workloads/artifacts/service.ts",
   "node/src/cluster/backup/peer-repository.ts",

@@ -28,6 +28,7 @@ import { checkHealth, checkInstance } from "./workloads/resources/health-check.t
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure } from "./workloads/resources/disk-pressure.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
+import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
 import { Resources } from "./workloads/resources/resources.ts";
 import { secretsIn } from "./workloads/resources/secrets.ts";
 import type { FetchSecrets } from "./workloads/resources/fetch-secrets.ts";
@@ -156,8 +157,10 @@ export class NodeWork implements Work {
       launcher: runtimes.launcher,
       supervisor: () => this.#supervisor,
       allowsUnconfined: () => this.#risks.allowsUnconfined,
+      setHosts: async (task) => (await (await runtimes.of(task)).setHosts?.(task)) ?? true,
     });
     const secrets = new TaskSecrets(o);
+    runtimes.readLogin = (path) => readRegistryLogin(o, path);
     this.#resources = new Resources({
       ...o,
       names: this.names,

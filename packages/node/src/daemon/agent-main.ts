@@ -51,6 +51,9 @@ Environment:
   AETHER_WORKLOAD_DENY
                       IP addresses or networks, with commas between them, that
                       workloads cannot reach. It needs systemd and cgroup v2
+  AETHER_CONTAINER_ENGINE
+                      podman, docker or auto; default: auto, which takes podman
+                      if it is installed, else Docker
   AETHER_DNS_UPSTREAM where workloads' other names are resolved: up to three of
                       IP[:PORT] with commas, or none; default: /etc/resolv.conf
   AETHER_DNS_PORT     the port of the node's resolver; default: 53. With another,
@@ -117,6 +120,8 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processPart
   const reboot = given(env["AETHER_REBOOT"]) ?? "auto";
   if (!/^(?:off$|auto$|\/)/.test(reboot))
     throw new AgentFault("configuration", "AETHER_REBOOT names no program", "use auto, off, or an absolute path");
+  if (!/^(?:auto|podman|docker)$/i.test(given(env["AETHER_CONTAINER_ENGINE"]) ?? "auto"))
+    throw new AgentFault("configuration", "AETHER_CONTAINER_ENGINE names no engine", "use auto, podman or docker");
   const upstream = given(env["AETHER_DNS_UPSTREAM"]);
   const upstreams = upstream === undefined ? undefined : parseUpstreams(upstream);
   if (upstreams === null)

@@ -23,6 +23,11 @@ import { labelsText, limitsText } from "../../base/nodes/profile.ts";
 import { withRoles } from "../../base/nodes/roster.ts";
 
 const eventsShown = 10;
+const engineReasons = {
+  setting: "by AETHER_CONTAINER_ENGINE",
+  installed: "found on the node",
+  "in-use": "which has its containers; for the other engine, drain the node and restart its agent",
+};
 
 /** `aether node show NODE`. */
 export const run: Run = async (call, shell) => {
@@ -39,15 +44,17 @@ export const run: Run = async (call, shell) => {
     (await orNull(Promise.all([readFence(connection.api, name), readFenceLevels(connection.api, name)]))) ?? [];
   const system = (node.agent && (await orNull(clientOf(connection.api).rollouts.system(name)))) ?? undefined;
   const role = (node.agent && (await orNull(clientOf(connection.api).nodeRoles.get(name)))) ?? undefined;
-  const pools = node.agent?.contact === "reachable" ? await readPools(connection.api, name) : undefined;
+  const telemetry = node.agent?.contact === "reachable" ? await readTelemetry(connection.api, name) : undefined;
+  const { storagePools: pools, containerEngine: engine } = telemetry ?? {};
   connection.close();
   if (call.output === "json") {
-    const shown = { ...node, instances, reserved, storagePools: pools, fence, fencing, system, roleBundle: role };
+    const shown = { ...node, instances, reserved, storagePools: pools, containerEngine: engine, fence, fencing, system, roleBundle: role };
     shell.out(`${JSON.stringify({ ...shown, entries: history.map(({ entry }) => entry) })}\n`);
     return exit.done;
   }
   const facts = {
     ...describeNode(node),
+    ...(engine && { engine: `${engine.name}, ${engineReasons[engine.because]}` }),
     ...(system && describeSystem(system)),
     ...(role && { bundle: roleText(role) }),
     ...(fencing && levelsFacts(fencing)),
@@ -64,10 +71,10 @@ export const run: Run = async (call, shell) => {
 };
 
 /** The node's own measurement. The rest is shown without it. */
-const readPools = (api: Api, name: string) =>
+const readTelemetry = (api: Api, name: string) =>
   clientOf(api)
     .agents.telemetry({ query: { names: name } })
-    .then(({ samples }) => samples[0]?.telemetry?.storagePools)
+    .then(({ samples }) => samples[0]?.telemetry)
     .catch(() => undefined);
 
 /** An empty value has no line. */

@@ -43,11 +43,19 @@ async function buildAndSave(context: string, options: readonly string[], tag: st
   shell.err(`building ${printable(context)} with ${printable(engine)}\n`);
   await run("build", `--tag=${tag}`, ...options, context);
   const folder = mkdtempSync(join(tmpdir(), "aether-build-"));
-  if (folders.push(folder) === 1)
-    process.once("exit", () => folders.forEach((each) => rmSync(each, { recursive: true, force: true })));
+  if (folders.push(folder) === 1) removeFoldersAtExit();
   const archive = join(folder, `${basename(context)}-image.tar`);
   await run("save", `--output=${archive}`, tag);
   return archive;
+}
+
+/** A signal would end the process without its `exit` event. A command that has a handler of its own decides by itself when it ends. */
+function removeFoldersAtExit(): void {
+  process.once("exit", () => folders.forEach((each) => rmSync(each, { recursive: true, force: true })));
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+    process.prependListener(signal, () => {
+      if (process.listenerCount(signal) === 1) process.exit(exit.interrupted);
+    });
 }
 
 /** The first that works. Many computers have Docker's command and no daemon for it, or one that the user may not reach. */

@@ -46,6 +46,9 @@ function containerText(container: NonNullable<Template["container"]>): string {
     pairs(sysctls),
     devices.map(({ source }) => `device ${source}`),
     tmpfs.map(({ path }) => `tmpfs ${path}`),
+    container.requireVolumes ? "requires volumes" : [],
+    container.peerGroup === undefined ? [] : `peer of ${container.peerGroup}`,
+    (container.peerNames ?? []).map((name) => `also named ${name}`),
   ]
     .flat()
     .join(", ");

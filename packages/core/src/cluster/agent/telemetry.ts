@@ -34,6 +34,13 @@ export type Temperature = typeof Temperature.Type;
 const Wear = Schema.Struct({ device: Schema.String, usedPercent: number, failing: reading(Schema.Boolean) });
 export type Wear = typeof Wear.Type;
 
+/** `because`: the agent's setting names it; it is installed; or the node still has its containers, though another is wanted. */
+const ContainerEngine = Schema.Struct({
+  name: Schema.Literals(["podman", "docker"]),
+  because: Schema.Literals(["setting", "installed", "in-use"]),
+});
+export type ContainerEngine = typeof ContainerEngine.Type;
+
 export const Telemetry = Schema.Struct({
   boot: text,
   uptimeSeconds: number,
@@ -54,6 +61,8 @@ export const Telemetry = Schema.Struct({
   disks: reading(Schema.Array(Disk)),
   /** Absent if there is none, and before 0.6.0. */
   storagePools: Schema.optionalKey(Schema.Array(StoragePool)),
+  /** Absent if there is none, and before 0.6.0. */
+  containerEngine: Schema.optionalKey(ContainerEngine),
   /** The nearest to its limit first. */
   temperatures: reading(Schema.Array(Temperature)),
   /** The most worn first. */

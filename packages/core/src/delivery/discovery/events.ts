@@ -2,6 +2,7 @@ import * as Schema from "effect/Schema";
 import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
+import { HostName, PeerGroup } from "../../workloads/spec/container.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 
@@ -49,6 +50,8 @@ export const AddressFields = Schema.Struct({
   hasContainers: Schema.Boolean,
   /** How long an instance that leaves may keep its connections. */
   drainMs: Index,
+  /** The containers of this group and tenant reach it without `uses`, also by these further names. */
+  peers: Schema.optionalKey(Schema.Struct({ group: PeerGroup, names: listOf(HostName, 48) })),
 });
 
 /** The id is the service's name. */

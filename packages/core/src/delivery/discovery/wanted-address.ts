@@ -10,13 +10,19 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { lastingPorts, type AddressRow } from "./address.ts";
 
-/** Undefined: there is no such service, or no workload uses it. */
+/** Undefined: there is no such service, or no workload uses it and it is in no peer group. */
 export function wantedAddress(world: World, name: string): AddressRow | undefined {
-  if (world.countBy(workloads, "uses", name) === 0) return undefined;
+  const address = findAddress(world, name);
+  return address?.peers !== undefined || world.countBy(workloads, "uses", name) > 0 ? address : undefined;
+}
+
+function findAddress(world: World, name: string): AddressRow | undefined {
   const service = world.get(services, name);
   if (service !== undefined) return ofService(world, service);
   const row = world.get(workloads, name)?.row;
   if (row === undefined || isRemoved(row.wanted) || row.spec.type === "job") return undefined;
+  // A release is a peer under its service's name.
+  if (row.spec.service !== undefined && world.countBy(workloads, "uses", name) === 0) return undefined;
   return buildAddress([row.spec], [buildSide(name, wholeWeight, row.spec)], defaultDrain.requestsMs);
 }
 
@@ -47,12 +53,15 @@ function buildAddress(specs: readonly WorkloadSpec[], sides: AddressRow["sides"]
   const ports = all.filter((one, at) => all.findIndex(({ name, port }) => name === one.name && port === one.port) === at);
   const [first] = specs;
   if (first === undefined || ports.length === 0) return undefined;
+  const containers = specs.map(({ template }) => template.container ?? {});
+  const group = containers.findLast(({ peerGroup }) => peerGroup !== undefined)?.peerGroup;
   return {
     ...(first.tenant !== undefined && { tenant: first.tenant }),
     ports,
     sides,
     hasContainers: specs.some(({ template }) => template.kind === "container"),
     drainMs,
+    ...(group !== undefined && { peers: { group, names: [...new Set(containers.flatMap(({ peerNames = [] }) => peerNames))] } }),
   };
 }
 

@@ -4,8 +4,8 @@
 export const openLabel = "allow-member-access";
 export const isOpenLabel = (labels: Readonly<Record<string, string>> | undefined): boolean => labels?.[openLabel] === "yes";
 
-/** Every podman gives these, so naming one again after `drop_capabilities = ["ALL"]` gains nothing. */
-const usualCapabilities = "CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID".split(" ");
+/** Every container has these, so naming one again after `drop_capabilities = ["ALL"]` gains nothing. */
+export const usualCapabilities = "CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID".split(" ");
 export const isExtraCapability = (name: string): boolean => !usualCapabilities.includes(name);
 
 interface Reach {

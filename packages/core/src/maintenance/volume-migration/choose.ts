@@ -15,7 +15,7 @@ import { computeScore, noBidText } from "../../workloads/bid/score.ts";
 import { MigrateInstance } from "../../workloads/migration/commands.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
-import { computeReservation, Ledger, sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { reservationIn, Ledger, sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { portKey } from "../../workloads/spec/needs.ts";
@@ -82,7 +82,7 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
     ...plan.volumes.flatMap((each) => [`driver:${storageKey(each.to)}`, `no-volume:${storageKey(each.to)}:${each.id}`]),
     ...copierNeeds(plan),
   ];
-  const reservation = moving === undefined ? noReservation : computeReservation(moving.template);
+  const reservation = moving === undefined ? noReservation : reservationIn(world, moving.template);
   return { spec, target, plan, needs: [...new Set(needs)], reservation };
 }
 

@@ -12,7 +12,7 @@ import { isActive, placements, type Placement } from "../../workloads/placement/
 import { poolRules } from "../../workloads/pool/state.ts";
 import { Bidders, type Bidder } from "../../workloads/scheduler/bidders.ts";
 import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
-import { charged, computeReservation, Ledger } from "../../workloads/scheduler/ledger.ts";
+import { charged, reservationIn, Ledger } from "../../workloads/scheduler/ledger.ts";
 import { Spread } from "../../workloads/scheduler/spread.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import { volumeDemand } from "../../workloads/scheduler/volume-claims.ts";
@@ -112,7 +112,7 @@ class Trial {
   place(slot: string): Tallies | null {
     const [{ workload, spec }, own] = [this.#demand, this.#running.get(slot)?.row];
     if (own !== undefined) this.#charge(own.node, own.reservation, -1);
-    const base = computeReservation(spec.template);
+    const base = reservationIn(this.#world, spec.template);
     const asked = plus(base, volumeDemand(this.#world, { workload, slot, spec }, "node"));
     const tallies = new Tallies();
     const held = spec.tenant === undefined ? undefined : charged(this.#ledger.account("tenant", spec.tenant), asked);

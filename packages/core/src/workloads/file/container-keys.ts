@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../config/toml/keys.ts";
 import { listOf, text } from "../../kernel/fields.ts";
-import { Capability, DevicePath, DroppedCapability, SysctlValue } from "../spec/container.ts";
+import { Capability, DevicePath, DroppedCapability, HostName, PeerGroup, SysctlValue } from "../spec/container.ts";
 import * as is from "./values.ts";
 
 const capabilities = (item: Schema.Codec<string>) =>
@@ -19,13 +19,31 @@ export const containerKeys = {
   ),
   working_dir: key(is.path, '"/srv/app"', "the image's own", "Where it starts. The folder must exist."),
   read_only_root: key(is.truth, "true", "`false`", "It can write only to volumes, mounts, tmpfs, /tmp, /var/tmp and /run."),
-  capabilities: key(capabilities(Capability), '["NET_ADMIN"]', "podman's usual ones", "Further capabilities of Linux."),
+  capabilities: key(capabilities(Capability), '["NET_ADMIN"]', "the usual ones", "Further capabilities of Linux."),
   drop_capabilities: key(capabilities(DroppedCapability), '["ALL"]', "none", "Taken away before `capabilities` are added."),
   sysctls: key(
     is.textTable(SysctlValue, "a table of numbers and words, with its names in quotes"),
     '{ "net.core.somaxconn" = 1024 }',
     "none",
     "Kernel settings of its own network and IPC namespaces.",
+  ),
+  require_volumes: key(
+    is.truth,
+    "true",
+    "`false`",
+    "It does not start if its image declares a `VOLUME` at which nothing is mounted, and whose data a restart would lose.",
+  ),
+  peer_group: key(
+    is.value(PeerGroup, "up to 63 small letters, digits and -"),
+    '"shop"',
+    "none",
+    "It reaches the services of this [group](../guides/delivery/names.md#peer-groups) by name, also those that join later.",
+  ),
+  peer_names: key(
+    is.value(listOf(HostName, 16), "a list of at most 16 host names"),
+    '["db", "shop_db"]',
+    "none",
+    "Further names by which its group finds it.",
   ),
 };
 

@@ -133,6 +133,9 @@ function buildContainer(file: WorkloadFile, pinned: Pinned): Pick<Template, "con
     capabilities: filled(file.capabilities),
     dropCapabilities: filled(file.drop_capabilities),
     sysctls: filled(file.sysctls),
+    requireVolumes: file.require_volumes === true ? (true as const) : undefined,
+    peerGroup: file.peer_group,
+    peerNames: filled(file.peer_names),
     devices: filled(file.devices)?.map(({ source = "", path = source, read_only: readOnly = false }) => ({
       source,
       path,

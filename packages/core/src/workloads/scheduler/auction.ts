@@ -27,7 +27,7 @@ import type { Batch } from "./batch.ts";
 import { buildBid, type Bidder, type Field } from "./bidders.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
-import { charged, computeReservation } from "./ledger.ts";
+import { charged, reservationIn } from "./ledger.ts";
 import { quotaExcess } from "./tenant-quota.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
@@ -59,7 +59,7 @@ export class WorkloadAuction {
     const { spec } = workload.row;
     [this.#batch, this.#workload, this.#spec] = [batch, workload, spec];
     this.#rules = poolRules(batch.world, spec.constraints.pool);
-    this.#reservation = computeReservation(spec.template);
+    this.#reservation = reservationIn(batch.world, spec.template);
     this.#needs = needsIn(batch.world, spec, workload.id);
     this.#ports = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
     this.#spread = new Spread(

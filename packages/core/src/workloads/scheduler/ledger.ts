@@ -3,6 +3,7 @@ import { fromSums, noReservation, plus, type Reservation } from "../bid/protocol
 import { unitBytes } from "../bid/score.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
+import { artifacts } from "../artifact/state.ts";
 import { migrations } from "../migration/state.ts";
 import { placements } from "../placement/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -21,6 +22,13 @@ export function computeReservation(template: Template): Reservation {
   const { cpuMillis, memoryBytes, diskBytes } = template.resources;
   const balloonBytes = template.vm?.balloon === true ? memoryBytes : 0;
   return { cpuMillis, memoryBytes, diskBytes, balloonBytes, units: Math.ceil(jsonBytes(template) / unitBytes) };
+}
+
+/** Each instance of a container has its own copy of its assets, so they count like its `disk`. */
+export function reservationIn(world: World, template: Template): Reservation {
+  const own = computeReservation(template);
+  const assets = (template.container?.assets ?? []).map(({ file }) => world.get(artifacts, file.digest)?.row.bytes ?? 0);
+  return { ...own, diskBytes: assets.reduce((sum, bytes) => sum + bytes, own.diskBytes) };
 }
 
 /** A machine or volume that migrates holds room on both nodes. Its tenant pays once. */

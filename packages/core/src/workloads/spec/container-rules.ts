@@ -13,6 +13,9 @@ export const containerFields = {
   devices: "devices",
   tmpfs: "tmpfs",
   assets: "assets",
+  requireVolumes: "require_volumes",
+  peerGroup: "peer_group",
+  peerNames: "peer_names",
 } as const;
 
 /** These belong to the container's network and IPC namespaces. Any other would change the whole node. */
@@ -37,6 +40,8 @@ export function* containerFaults({ kind, command, resources, container }: Templa
   if ([...(args ?? []), workingDir].some((word) => word.includes("\0")))
     yield fault([args ? "args" : "workingDir"], "a program cannot be given a NUL character", "leave it out");
   if (!workingDir.startsWith("/")) yield fault(["workingDir"], "working_dir is no absolute path", 'for example: "/srv/app"');
+  if (container.peerNames !== undefined && container.peerGroup === undefined)
+    yield fault(["peerNames"], "these names hold only in a group", "add peer_group");
   for (const name of capabilities.filter((each) => dropCapabilities.includes(each)))
     yield fault(["dropCapabilities"], `${name} is both added and dropped`, "keep one of the two");
   for (const name of Object.keys(sysctls).filter((each) => !namespaced.test(each)))

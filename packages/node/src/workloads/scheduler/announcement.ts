@@ -17,7 +17,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { poolRules } from "@aether/core/internal/workloads/pool/state";
 import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
-import { computeReservation } from "@aether/core/internal/workloads/scheduler/ledger";
+import { reservationIn } from "@aether/core/internal/workloads/scheduler/ledger";
 import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
@@ -57,7 +57,7 @@ export class BatchAnnouncement {
     // If every pending instance is tied to its node, no other node needs to be asked.
     const selection = this.#select(pending.some(({ node }) => node === undefined) ? spec.constraints : null);
     const needs = [...needsIn(this.#world, spec, id), ...this.#addPinned(pending, tries)];
-    const request = { pool: spec.constraints.pool, reservation: computeReservation(spec.template), needs };
+    const request = { pool: spec.constraints.pool, reservation: reservationIn(this.#world, spec.template), needs };
     this.#requests.set(JSON.stringify(request), request);
     for (const need of needs) this.#needs.add(need);
     const unasked = selection.others.find(({ reason }) => reason === "not-asked")?.nodes ?? 0;

@@ -18,7 +18,8 @@ import {
 } from "./container.ts";
 import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
-import { hostAliasesFor, hostNamesOf, serviceName } from "./names.ts";
+import { recogniseImage } from "./known-images.ts";
+import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
 import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
 import { Storage } from "./storage.ts";
 
@@ -71,6 +72,7 @@ export function convertProject(project: Project, computer: Computer, target: str
       ...convertPrivileges(c, take),
       ...own,
       ...convertStop(take),
+      ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
       ...Object.fromEntries(shown),
     });
   }
@@ -85,7 +87,7 @@ export function convertProject(project: Project, computer: Computer, target: str
         : {
             uses: uses.map(nameOf),
             wait_for: waitFor.map(nameOf),
-            host_aliases: unlessEmpty(hostAliasesFor(project, key, uses)),
+            host_aliases: unlessEmpty(hostAliasesFor(project, key, uses, mentions.get(key) ?? "")),
           };
     tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
   }
@@ -127,6 +129,19 @@ function takeNames(c: Conversion, take: Take, key: string, service: Node): void 
   const name = serviceName(c.project, key);
   if (name !== key && !("name" in overridesOf(service)))
     c.note("changed", service.place, `${key} is named ${name}`, "write that in commands; the other services know both names");
+}
+
+/**
+ * Compose keeps an image's `VOLUME`s through restarts. Only a node can read which an image has, so it is the node that refuses to lose one.
+ * The volumes of the well-known images are known here, and a job keeps nothing.
+ */
+function convertMembership(project: Project, key: string, application: string, isJob: boolean): Table {
+  const isKnown = recogniseImage(project.services.get(key))?.dataPath !== undefined;
+  return {
+    require_volumes: isJob || isKnown ? undefined : true,
+    peer_group: application,
+    peer_names: unlessEmpty(ownNamesOf(project, key).filter((alias) => alias !== serviceName(project, key))),
+  };
 }
 
 /** What a job does not have. */

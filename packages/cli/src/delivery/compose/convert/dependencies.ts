@@ -1,7 +1,6 @@
 /** Which services know each other's names, which wait for which, and which are jobs. */
 import { child, entriesOf, isTrue, scalarText, textAt, textsOf } from "../read/tree.ts";
 import type { Conversion } from "./conversion.ts";
-import { recogniseImage } from "./known-images.ts";
 import { hostNamesOf } from "./names.ts";
 import { mentionsHost } from "./ports.ts";
 
@@ -51,12 +50,11 @@ export class Dependencies {
     const direct = this.#direct.get(name) ?? [];
     // A job holds back all that use a service which waits for it. So the job, and what it needs, may use only what it needs.
     const limits = this.jobs.map((job) => this.#neededBy(job)).filter((needed) => needed.has(name));
-    // A change of `uses` replaces the instances, and a database should not restart because the project has a new service.
-    const isBackend = recogniseImage(this.#c.project.services.get(name))?.isBackend === true;
+    // A change of `uses` replaces the instances, so it has only what the service itself names. It finds all others as their peer.
     const uses = reachable.filter((other) => {
       if (other === name) return this.#names(name, name);
-      const isKnown = isBackend ? this.#names(name, other) : this.#shareNetwork(name, other);
-      return direct.includes(other) || (isKnown && limits.every((needed) => needed.has(other)));
+      const isNamed = this.#names(name, other) && this.#shareNetwork(name, other);
+      return direct.includes(other) || (isNamed && limits.every((needed) => needed.has(other)));
     });
     const { services } = this.#c.project;
     for (const [other, { place }] of services) {

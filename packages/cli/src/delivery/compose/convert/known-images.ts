@@ -3,8 +3,6 @@ import { child, textAt, textsOf, type Node } from "../read/tree.ts";
 
 export interface KnownImage {
   readonly port: number;
-  /** It answers others, and calls none by a name that the Compose file does not have. */
-  readonly isBackend: boolean;
   /** The `VOLUME` of Docker's official image, for which Compose makes a volume by itself. */
   readonly dataPath: string | undefined;
 }
@@ -28,9 +26,9 @@ export function recogniseImage(service: Node | undefined): KnownImage | undefine
   if (!isServer || (child(service, "build") ?? child(service, "entrypoint")) !== undefined) return undefined;
   const parts = (textAt(service, "image") ?? "").replace(/@.*/, "").split("/");
   const [name = "", tag = ""] = parts.at(-1)?.split(":") ?? [];
-  if (name === "nginx" || name === "httpd") return { port: 80, isBackend: false, dataPath: undefined };
+  if (name === "nginx" || name === "httpd") return { port: 80, dataPath: undefined };
   const [, port, path] = backends.find(([pattern]) => pattern.test(name)) ?? [];
   const isOfficial = parts.length === 1 || parts.at(-2) === "library";
   const dataPath = name === "postgres" && Number.parseInt(tag) < 18 ? `${path}/data` : path;
-  return port === undefined ? undefined : { port, isBackend: true, dataPath: isOfficial ? dataPath : undefined };
+  return port === undefined ? undefined : { port, dataPath: isOfficial ? dataPath : undefined };
 }

@@ -7,7 +7,7 @@ const refused: Readonly<Record<string, string>> = {
   "service.pid service.ipc service.uts service.cgroup service.userns_mode":
     "a container shares no namespace; run it as a process",
   "service.volumes_from": "name the volumes, with :ro for all but one service",
-  "service.runtime service.isolation service.credential_spec": "nodes run Linux containers with podman's own runtime",
+  "service.runtime service.isolation service.credential_spec": "nodes run Linux containers with their engine's own runtime",
   "service.gpus reservations.devices": "name the device's files in devices, such as /dev/dri",
   "service.use_api_socket": "nodes have no Docker socket; remove the service",
   "service.provider service.models top.models": "run it as a service with an image",
@@ -33,9 +33,9 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.platform": "each node takes the image of its own platform",
   "service.dns service.dns_opt service.dns_search service.extra_hosts service.external_links":
     "it asks the cluster's resolver, then the node's: put the names into DNS",
-  "service.security_opt": "podman's usual profiles hold; cap_drop and read_only are carried over",
+  "service.security_opt": "the engine's usual profiles hold; cap_drop and read_only are carried over",
   "service.group_add": "write user: USER:GROUP",
-  "service.ulimits service.pids_limit limits.pids": "it has podman's limits, and at most 8192 processes",
+  "service.ulimits service.pids_limit limits.pids": "it has the engine's limits, and at most 8192 processes",
   "service.mem_reservation service.memswap_limit service.mem_swappiness service.oom_kill_disable service.oom_score_adj reservations.*":
     "its limits are reserved for it, and it has no swap",
   "service.cpu_count service.cpu_percent service.cpu_shares service.cpu_period service.cpu_quota": "write cpus",

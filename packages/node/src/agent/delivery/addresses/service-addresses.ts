@@ -7,6 +7,7 @@ import { InstanceChecks, type CheckPorts } from "../ingress/instance-checks.ts";
 import type { ProxyFolder } from "../ingress/proxy-folder.ts";
 import { addressesFile, type AgentFolder } from "../../folder.ts";
 import type { Directory } from "../dns/directory.ts";
+import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
 import type { ServiceAddress, Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -222,8 +223,7 @@ export class ServiceAddresses {
 
   async #subnetsOf({ template, tenant }: Task): Promise<readonly string[]> {
     if (template.kind !== "container" || this.#means === "loopback") return [];
-    const { readSubnets } = await import("../../workloads/runtime/container/networks.ts");
-    return (await readSubnets(tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
+    return (await readContainerSubnets(this.#o.folder.path, tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
   }
 
   #warnOfPort(binding: Binding, { ports }: ServiceAddress): void {

@@ -13,9 +13,15 @@ import {
   type EndpointRow,
 } from "@aether/core/internal/delivery/discovery/endpoint";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import type { Task } from "../../workloads/runtime/runtime.ts";
 import { Zone } from "./zone.ts";
 
 export type Changes = Omit<Frame<"broadcast">, "t">;
+
+export interface Peer {
+  readonly service: string;
+  readonly names: readonly string[];
+}
 
 /** A release answers to its workload's name, `web-r3`, and while it leads also to its service's, `web`. */
 const namesOf = (id: string, { alias }: EndpointRow): readonly string[] => [id.slice(0, id.indexOf(".")), alias ?? []].flat();
@@ -27,6 +33,8 @@ export class Directory {
   /** The rows as they were broadcast, by "endpoint/ID" and "service-address/NAME". */
   readonly things = new Map<string, unknown>();
   #zone: Zone | undefined;
+  /** The services of each "TENANT GROUP". */
+  #peers: ReadonlyMap<string, readonly Peer[]> | undefined;
   onChange = (): void => undefined;
 
   /** `reportOf`: the state of a task of this node. */
@@ -39,6 +47,7 @@ export class Directory {
     if (whole) for (const known of [this.things, this.#services]) known.clear();
     for (const thing of removed) if (addressesInView.owns(thing)) this.things.delete(thing);
     for (const [thing, row] of Object.entries(things)) if (addressesInView.owns(thing)) this.things.set(thing, row);
+    if (whole || [...removed, ...Object.keys(things)].some((thing) => addressesInView.owns(thing))) this.#peers = undefined;
     const changed = new Map<string, Map<string, Endpoint>>();
     const instancesOf = (name: string): Map<string, Endpoint> => {
       if (!changed.has(name)) changed.set(name, new Map(this.#services.get(name)?.map((one) => [one.id, one])));
@@ -78,6 +87,22 @@ export class Directory {
   addressOf(service: string, tenant: string | null): AddressRow | undefined {
     const row = this.things.get(addressesInView.key(service)) as AddressRow | undefined;
     return tenant === null || row?.tenant === tenant ? row : undefined;
+  }
+
+  /** The services of a container's peer group, sorted by name. Each tenant has groups of its own. */
+  peersOf({ tenant, template }: Pick<Task, "tenant" | "template">): readonly Peer[] {
+    const group = template.container?.peerGroup;
+    if (group === undefined) return [];
+    if (this.#peers === undefined) {
+      const things = [...this.things.keys()].filter((thing) => addressesInView.owns(thing)).toSorted();
+      const all = things.flatMap((thing) => {
+        const { peers, tenant: owner = null } = this.things.get(thing) as AddressRow;
+        const service = thing.slice(addressesInView.key("").length);
+        return peers === undefined ? [] : { key: `${owner ?? ""} ${peers.group}`, service, names: peers.names };
+      });
+      this.#peers = Map.groupBy(all, ({ key }) => key);
+    }
+    return this.#peers.get(`${tenant ?? ""} ${group}`) ?? [];
   }
 
   /** The addresses of these services, and the endpoints of their releases. */

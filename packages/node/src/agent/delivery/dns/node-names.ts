@@ -17,6 +17,7 @@ import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import { filterPorts, unfilteredAmong } from "../../workloads/runtime/port-filter.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
@@ -32,6 +33,8 @@ interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<Check
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
   /** An operator has accepted that tenants are not kept apart here. */
   readonly allowsUnconfined?: () => boolean;
+  /** See `Runtime.setHosts`. */
+  readonly setHosts?: (task: Task) => Promise<boolean>;
 }
 
 /** How long a start waits for a used service. All waits must end: services may use each other, and one without ports never gets an address. */
@@ -56,6 +59,8 @@ export class NodeNames {
   readonly #o: NodeNamesOptions;
   /** Since when a task's start waits for a used service, by the task's id. */
   readonly #waitingSince = new Map<string, number>();
+  /** The peers that each container's /etc/hosts has, as JSON, by the task's id. */
+  readonly #peersGiven = new Map<string, string>();
   /** The lasting addresses. Their module is loaded only when a task uses a service. */
   #addresses: Promise<ServiceAddresses> | undefined;
   #canMountHosts: Promise<boolean> | undefined;
@@ -104,6 +109,38 @@ export class NodeNames {
     if (isStale || mounting.length > 0) await this.#resume();
     await this.#checkFilters();
     await (await this.#addresses)?.check();
+    await this.#followPeers();
+  }
+
+  /** Gives running containers the names of services that have joined their group. */
+  async #followPeers(): Promise<void> {
+    const { supervisor, launcher, setHosts, log } = this.#o;
+    for (const task of this.#hasAddresses ? supervisor().tasks : []) {
+      const peers = this.directory.peersOf(task);
+      const [given, text] = [this.#peersGiven.get(task.id), JSON.stringify(peers)];
+      if (peers.length === 0 || given === text || task.template.dns === false || launcher.locate(task).pid === undefined) continue;
+      try {
+        const isSet = await setHosts?.({ ...task, hosts: (await this.#bindServices(task)).names });
+        // A start meanwhile has made a new container, and noted what that got.
+        if (isSet === true && this.#peersGiven.get(task.id) === given) this.#peersGiven.set(task.id, text);
+      } catch (error) {
+        log.warn("service-name-not-given", { why: reasonOf(error), next: `if this lasts, restart ${task.workload}` });
+      }
+    }
+  }
+
+  #withPeers(task: Task): Task {
+    const peers = this.directory.peersOf(task).map(({ service }) => service);
+    if (peers.length === 0) return task;
+    return { ...task, template: { ...task.template, uses: [...new Set([...(task.template.uses ?? []), ...peers])] } };
+  }
+
+  /** Gives lasting addresses to the services that the task uses, and to its peers. A peer's further name never hides a service. */
+  async #bindServices(task: Task) {
+    const [peers, user] = [this.directory.peersOf(task), this.#withPeers(task)];
+    const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(user) : {};
+    const further = peers.flatMap(({ service, names }) => names.flatMap((name) => (Object.hasOwn(hosts, name) ? [] : [[name, service] as const])));
+    return { serviceAddresses, names: hostNames(hosts, { ...Object.fromEntries(further), ...task.template.hostAliases }) };
   }
 
   async close(): Promise<void> {
@@ -174,8 +211,10 @@ export class NodeNames {
   async #withNames({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
     this.release(task.id);
     const [resolver, { uses = [] }] = [await this.#resolver.attach(task), task.template];
-    if (uses.length === 0) return { ...task, ...(resolver && { resolver }) };
-    const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(task) : {};
+    const peers = this.directory.peersOf(task);
+    if (uses.length + peers.length === 0) return { ...task, ...(resolver && { resolver }) };
+    if (this.#hasAddresses) this.#peersGiven.set(task.id, JSON.stringify(peers));
+    const { serviceAddresses, names } = await this.#bindServices(task);
     const variables = uses.flatMap((service) =>
       Object.entries({
         ...serviceVariables(service, this.directory.instancesOf(service, task.tenant), randomInt(2 ** 30)),
@@ -188,7 +227,6 @@ export class NodeNames {
       serviceAddresses,
       serviceVariables: Object.fromEntries(variables),
     };
-    const names = hostNames(hosts, task.template.hostAliases);
     return task.template.dns === false || Object.keys(names).length === 0
       ? attached
       : this.#withHosts({ ...attached, hosts: names });
@@ -211,8 +249,9 @@ export class NodeNames {
     return (await this.#addresses)?.traffic((question as { readonly relayed: string }).relayed) ?? [];
   }
 
-  /** Forgets how long the task has waited in `awaitedBy`. */
+  /** Forgets how long the task has waited in `awaitedBy`, and which peers it knows. */
   release(id: string): void {
+    this.#peersGiven.delete(id);
     this.#waitingSince.delete(id);
   }
 
@@ -222,7 +261,7 @@ export class NodeNames {
       const addresses = new ServiceAddresses({
         ...this.#o,
         directory: this.directory,
-        tasks: () => this.#o.supervisor().tasks,
+        tasks: () => this.#o.supervisor().tasks.map((task) => this.#withPeers(task)),
         isCutOff: () => this.#leaseUntil - this.#o.clock.now() < leaseLeftMsMin,
       });
       await addresses.open();

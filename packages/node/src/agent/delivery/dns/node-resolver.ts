@@ -7,6 +7,7 @@ import { addressText, isLoopback, type HostPort } from "@aether/core/internal/ke
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
 import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";
+import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
 import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
@@ -77,8 +78,7 @@ export class NodeResolver {
       if (task.template.dns === false) return undefined;
       if (task.template.kind !== "container") return await this.#onLoopback(task);
       if (process.getuid?.() !== 0) return undefined;
-      const { readSubnets } = await import("../../workloads/runtime/container/networks.ts");
-      await this.#admit(task.tenant, await readSubnets(task.tenant));
+      await this.#admit(task.tenant, await readContainerSubnets(this.#o.folder.path, task.tenant));
       return await this.#forContainers();
     } catch (error) {
       return this.#warn(error);

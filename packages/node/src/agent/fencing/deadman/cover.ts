@@ -7,7 +7,7 @@ import type { Task } from "../../workloads/runtime/runtime.ts";
 import { powerButtonCommand } from "../../workloads/runtime/vm/power-button.ts";
 
 /** The cover's shell variables. The caller adds `since`, `start` and `pid`, which are known only once the process exists. */
-export function renderCoverScript(task: Task, { cgroups, mark }: Whereabouts): string {
+export function renderCoverScript(task: Task, { cgroups, mark, daemonCgroup }: Whereabouts): string {
   const { kind, stop } = task.template;
   const variables = {
     folder: task.folder,
@@ -15,7 +15,7 @@ export function renderCoverScript(task: Task, { cgroups, mark }: Whereabouts): s
     mark,
     pidfile: kind === "container" ? pidFile(task) : "",
     grace: String(stop.graceMs),
-    ask: renderStopRequest(task),
+    ask: daemonCgroup === undefined ? renderStopRequest(task) : renderDaemonStopRequest(task),
   };
   return Object.entries(variables)
     .map(([name, value]) => `${name}=${quoted(value)}`)
@@ -29,3 +29,15 @@ function renderStopRequest(task: Task): string {
   const signal = quoted(stop.signal.slice("SIG".length));
   return kind === "container" ? `contained && kill -s ${signal} "$inner"` : `group ${signal}`;
 }
+
+/**
+ * For a container of Docker, whose daemon may hang. It keeps a start that is under way from making the container's cgroup, and signals the
+ * process that is number 1 in the container. It forks nothing.
+ */
+const renderDaemonStopRequest = ({ template }: Task): string =>
+  [
+    'echo 0 >"$cgroup/cgroup.max.descendants"',
+    'for procs in "$cgroup"/*/cgroup.procs "$cgroup"/*/*/cgroup.procs; do while read -r inner; do while read -r key _ inside',
+    `do [ "$key$inside" != NSpid:1 ] || kill -s ${quoted(template.stop.signal.slice("SIG".length))} "$inner"`,
+    'done <"/proc/$inner/status"; done <"$procs"; done',
+  ].join("; ");

@@ -11,7 +11,8 @@ const reserveBytesMax = 2 * 2 ** 30;
  * Into an empty folder that nobody else can reach. Owners and set-id bits are not restored. Nor are times: a packed folder has the same
  * ones in each release, and web servers and Python tell a changed file by them.
  */
-export async function unpack(file: string, folder: string, signal?: AbortSignal): Promise<void> {
+export async function unpack(file: string, folder: string, signal?: AbortSignal, bytesMax = Infinity): Promise<void> {
+  let allowed = bytesMax;
   const { bavail, blocks, bsize } = await statfs(folder);
   let room = bavail * bsize - Math.min(reserveBytesMax, (blocks * bsize) / 10);
   const made = new Set(["."]);
@@ -26,6 +27,7 @@ export async function unpack(file: string, folder: string, signal?: AbortSignal)
   await readArchive(file, async ({ path, type, mode, bytes, target, content }) => {
     signal?.throwIfAborted();
     if ((room -= bytes + bsize) < 0) throw new UnfitArchive("does not fit on the node's disk");
+    if ((allowed -= bytes) < 0) throw new UnfitArchive("is compressed, and so takes more room than was reserved");
     await makeFolder(type === "folder" ? path : dirname(path));
     const place = join(folder, path);
     if (type === "link") await symlink(target, place);

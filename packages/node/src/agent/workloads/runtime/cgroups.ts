@@ -26,7 +26,7 @@ export interface Confinement {
   readonly unenforced: PlacementReport["unenforced"];
 }
 
-const mount = "/sys/fs/cgroup";
+export const cgroupMount = "/sys/fs/cgroup";
 const periodUs = 100_000;
 const pidsMax = 8_192;
 /** The CPU and I/O weight of all workloads together. Members have the default, 100. */
@@ -35,7 +35,7 @@ const parentInodes = new Map<string, number | undefined>();
 
 /** Makes the cgroups that this agent may make, and sets the limits that they can hold. */
 export function confine(dataDir: string, id: string, limits: Limits | null): Confinement {
-  const isUnified = existsSync(join(mount, "cgroup.controllers"));
+  const isUnified = existsSync(join(cgroupMount, "cgroup.controllers"));
   const hasSystemd = isUnified && process.getuid?.() === 0 && existsSync("/run/systemd/system");
   const service = hasSystemd ? delegatedService(dataDir) : null;
   const own = isUnified ? ownCgroup("", "") : [...ownCgroup("unified", ""), ...ownCgroup("cpu"), ...ownCgroup("pids")];
@@ -43,8 +43,8 @@ export function confine(dataDir: string, id: string, limits: Limits | null): Con
   const parents = service === null ? own.map((path) => join(path, nameOf(dataDir))).filter(make) : [service];
   for (const parent of parents.filter(isNew)) {
     enableControllers(parent);
-    for (const file of ["cpu.weight", "io.weight"]) write(parent, file, weight);
-    write(parent, "cpu.shares", (1_024 * weight) / 100);
+    for (const file of ["cpu.weight", "io.weight"]) writeSetting(parent, file, weight);
+    writeSetting(parent, "cpu.shares", (1_024 * weight) / 100);
   }
   // The prefix keeps a workload named "cpu" apart from the kernel's files.
   const cgroups = parents.map((parent) => join(parent, `w-${id}`)).filter(make);
@@ -60,7 +60,7 @@ function isNew(parent: string): boolean {
 }
 
 function setLimits(cgroups: readonly string[], { cpuMillis, memoryBytes }: Limits): Confinement["unenforced"] {
-  const set = (file: string, value: string | number): boolean => cgroups.some((cgroup) => write(cgroup, file, value));
+  const set = (file: string, value: string | number): boolean => cgroups.some((cgroup) => writeSetting(cgroup, file, value));
   const quotaUs = Math.max(1_000, (cpuMillis * periodUs) / 1_000);
   const isEnforced = {
     cpu: cpuMillis === 0 || set("cpu.max", `${quotaUs} ${periodUs}`) || set("cpu.cfs_quota_us", quotaUs),
@@ -72,14 +72,19 @@ function setLimits(cgroups: readonly string[], { cpuMillis, memoryBytes }: Limit
   return (["cpu", "memory"] as const).filter((limit) => !isEnforced[limit]);
 }
 
-const unifiedMount = (): string => (existsSync(join(mount, "cgroup.controllers")) ? mount : join(mount, "unified"));
+const unifiedMount = (): string => (existsSync(join(cgroupMount, "cgroup.controllers")) ? cgroupMount : join(cgroupMount, "unified"));
+
+export const lackOfUnified = (): string | null =>
+  unifiedMount() === cgroupMount
+    ? null
+    : "containers need cgroup v2, and this node has cgroup v1 or both; boot it with systemd.unified_cgroup_hierarchy=1";
 
 export const canMakeUnified = (): boolean => succeeds(() => accessSync(join(unifiedMount(), "cgroup.procs"), constants.W_OK));
 
 /** The cgroup of version 2 among a task's, as nftables names it. */
 export function unifiedPlaceOf([cgroup = ""]: readonly string[]): { readonly level: number; readonly path: string } | undefined {
   if (!cgroup.startsWith(`${unifiedMount()}/`)) return undefined;
-  return { level: relative(unifiedMount(), cgroup).split("/").length, path: relative(mount, cgroup) };
+  return { level: relative(unifiedMount(), cgroup).split("/").length, path: relative(cgroupMount, cgroup) };
 }
 
 /** The pids in the cgroup and in all cgroups below it. */
@@ -87,13 +92,29 @@ export const pidsIn = (cgroup: string): readonly number[] =>
   listCgroupTree(cgroup).flatMap((path) => (textIn(join(path, "cgroup.procs")).match(/\d+/g) ?? []).map(Number));
 
 export function killAll(cgroup: string): void {
-  if (!write(cgroup, "cgroup.kill", 1)) for (const pid of pidsIn(cgroup)) sendSignal(pid, "SIGKILL");
+  if (!writeSetting(cgroup, "cgroup.kill", 1)) for (const pid of pidsIn(cgroup)) sendSignal(pid, "SIGKILL");
+}
+
+/**
+ * A daemon may carry out a start long after its client has died. In a sealed cgroup it cannot make the container's own, and a process that
+ * is already on its way stands still. The shim does the same.
+ */
+export function seal(cgroup: string): void {
+  writeSetting(cgroup, "cgroup.max.descendants", 0);
+  writeSetting(cgroup, "cgroup.freeze", 1);
+}
+
+export function unseal(cgroup: string): void {
+  writeSetting(cgroup, "cgroup.max.descendants", "max");
+  writeSetting(cgroup, "cgroup.freeze", 0);
 }
 
 export const sawOom = (cgroup: string): boolean => /^oom_kill [1-9]/m.test(textIn(join(cgroup, "memory.events")));
 
 /** Removes the cgroup and those below it. It tries the parent too, which succeeds only after its last workload. */
 export function removeCgroup(cgroup: string): void {
+  // Only systemd may remove a slice: it would not notice, and make the next one without its controllers.
+  if (cgroup.endsWith(".slice")) return;
   for (const path of [...listCgroupTree(cgroup), dirname(cgroup)]) succeeds(() => rmdirSync(path));
 }
 
@@ -101,7 +122,7 @@ export function removeCgroup(cgroup: string): void {
 export const endService = (dataDir: string): void => killAll(serviceCgroup(dataDir));
 
 const nameOf = (dataDir: string): string => `aether-work-${hash("sha256", dataDir).slice(0, 12)}`;
-const serviceCgroup = (dataDir: string): string => join(mount, "system.slice", `${nameOf(dataDir)}.service`);
+const serviceCgroup = (dataDir: string): string => join(cgroupMount, "system.slice", `${nameOf(dataDir)}.service`);
 
 /** The properties of the systemd unit that holds the workloads. `denied`: comma-separated addresses that the kernel keeps them from. */
 export function workUnitProperties(ownUnit: string | undefined, denied = ""): readonly string[] {
@@ -110,13 +131,18 @@ export function workUnitProperties(ownUnit: string | undefined, denied = ""): re
     "Type=exec",
     "Delegate=yes",
     "TasksMax=infinity",
-    `CPUWeight=${weight}`,
-    `IOWeight=${weight}`,
     // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
     ...(ownUnit?.startsWith("aether") === true ? [`Before=${ownUnit}`, "After=network.target"] : []),
-    ...(denied === "" ? [] : [`IPAddressDeny=${denied.replaceAll(",", " ")}`]),
+    ...sharedProperties(denied),
   ];
 }
+
+/** Those that the slice of Docker's containers has too. */
+export const sharedProperties = (denied = ""): readonly string[] => [
+  `CPUWeight=${weight}`,
+  `IOWeight=${weight}`,
+  ...(denied === "" ? [] : [`IPAddressDeny=${denied.replaceAll(",", " ")}`]),
+];
 
 /**
  * Starts a separate systemd unit for the workloads, and returns its cgroup. A cgroup that passes controllers on takes no process, so systemd
@@ -130,7 +156,7 @@ function delegatedService(dataDir: string): string | null {
     runToEndSync("systemd-run", ["--collect", `--unit=${nameOf(dataDir)}`, ...options, "sleep", "infinity"], { timeout: 10_000 });
   if (!make(join(cgroup, "shims"))) return null;
   // Move the unit's own `sleep` down too, so that the unit's cgroup has no process.
-  for (const pid of textIn(join(cgroup, "cgroup.procs")).match(/\d+/g) ?? []) write(cgroup, "shims/cgroup.procs", pid);
+  for (const pid of textIn(join(cgroup, "cgroup.procs")).match(/\d+/g) ?? []) writeSetting(cgroup, "shims/cgroup.procs", pid);
   return cgroup;
 }
 
@@ -141,7 +167,7 @@ function delegatedService(dataDir: string): string | null {
 function ownCgroup(folder: string, controller = folder): readonly string[] {
   return [...textIn("/proc/self/cgroup").matchAll(/^\d+:([^:]*):(.*?)(?:\/aether-agent)?$/gm)]
     .filter(([, controllers = ""]) => controllers.split(",").includes(controller))
-    .map(([, , path = ""]) => join(mount, folder, path))
+    .map(([, , path = ""]) => join(cgroupMount, folder, path))
     .filter((path) => existsSync(join(path, "cgroup.procs")));
 }
 
@@ -154,13 +180,13 @@ function vacate(cgroup: string): void {
     const pids = (textIn(join(cgroup, "cgroup.procs")).match(/\d+/g) ?? []).map(Number);
     const isAlone = pids.every((pid) => pid === process.pid || processOf(pid)?.parent === process.pid);
     if (!isAlone || !make(join(cgroup, "aether-agent"))) return;
-    for (const pid of pids) write(cgroup, "aether-agent/cgroup.procs", pid);
+    for (const pid of pids) writeSetting(cgroup, "aether-agent/cgroup.procs", pid);
   }
   enableControllers(cgroup);
 }
 
 function enableControllers(cgroup: string): void {
-  for (const controller of ["memory", "cpu", "pids", "io"]) write(cgroup, "cgroup.subtree_control", `+${controller}`);
+  for (const controller of ["memory", "cpu", "pids", "io"]) writeSetting(cgroup, "cgroup.subtree_control", `+${controller}`);
 }
 
 /** Children first. */
@@ -174,7 +200,7 @@ function listCgroupTree(cgroup: string): readonly string[] {
 }
 
 const make = (cgroup: string): boolean => existsSync(cgroup) || succeeds(() => mkdirSync(cgroup));
-const write = (cgroup: string, file: string, value: string | number): boolean =>
+export const writeSetting = (cgroup: string, file: string, value: string | number): boolean =>
   existsSync(join(cgroup, file)) && succeeds(() => writeFileSync(join(cgroup, file), String(value), { flag: "r+" }));
 
 function succeeds(act: () => void): boolean {

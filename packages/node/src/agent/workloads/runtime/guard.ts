@@ -4,6 +4,8 @@
 export interface Whereabouts {
   readonly cgroups: readonly string[];
   readonly mark: string;
+  /** The first of `cgroups`, if a daemon runs the workload there. The launcher's program is then only its client, in the others. */
+  readonly daemonCgroup?: string | undefined;
 }
 
 export interface Guard {

@@ -15,16 +15,17 @@ import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
-import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
+import { confine, killAll, pidsIn, removeCgroup, sawOom, seal, type Confinement, type Limits } from "./cgroups.ts";
 import { Uncovered, uncoveredLine, type GuardOf, type Whereabouts } from "./guard.ts";
 import { bootId, isAlive, maskedDescriptors, parseProcess, processOf, signalGroup, type ProcessId } from "./processes.ts";
 import type { Observation, Task } from "./runtime.ts";
-import { shimScript, startScript, systemPath, type Program } from "./shim.ts";
+import { logName, shimScript, startScript, systemPath, type Program } from "./shim.ts";
+import { lastWords } from "./tool.ts";
 
 type Place = Pick<Task, "id" | "folder">;
 
 /** launch.json. */
-interface Launch extends Confinement {
+interface Launch extends Confinement, Pick<Whereabouts, "daemonCgroup"> {
   readonly boot: string;
   readonly shim: ProcessId | null;
   /** The value of AETHER_MARK in a task without cgroups. */
@@ -56,6 +57,22 @@ export class Launcher {
     program: Program & { readonly limits: Limits | null },
     prepare?: (cgroups: readonly string[]) => Promise<unknown>,
   ): Promise<void> {
+    await this.#launch(task, program.limits, async (cgroups) => (await prepare?.(cgroups), program));
+  }
+
+  /**
+   * For a workload that a daemon runs. `prepare` makes a cgroup for it, and gives the command that asks the daemon to start it there. That
+   * cgroup ends with the command.
+   */
+  async startThroughDaemon(task: Place, prepare: () => Promise<Program & { readonly cgroup: string }>): Promise<void> {
+    await this.#launch(task, null, prepare);
+  }
+
+  async #launch(
+    task: Place,
+    limits: Limits | null,
+    prepare: (cgroups: readonly string[]) => Promise<Program & { readonly cgroup?: string }>,
+  ): Promise<void> {
     if ((await this.observe(task)).state === "running") return;
     const { id, folder } = task;
     const guard = await this.guardOf(id);
@@ -63,10 +80,11 @@ export class Launcher {
     for (const file of ["pid", "exit", "stopping"]) rmSync(join(folder, file), { force: true });
     // Allocate the file for the exit code now. The shim overwrites it in place, which works on a full disk too.
     writeFileSync(join(folder, "exit.new"), "\n");
-    const confinement = confine(this.#dataDir, id, program.limits);
-    if (prepare !== undefined) await prepare(confinement.cgroups);
+    const own = confine(this.#dataDir, id, limits);
+    const { cgroup: daemonCgroup, ...program } = await prepare(own.cgroups);
+    const confinement = { ...own, cgroups: [daemonCgroup ?? [], own.cgroups].flat(), daemonCgroup };
     // Without a cgroup, a variable marks the children that leave the process group. podman (`limits` is null) gets none: its helpers must stay.
-    const mark = confinement.cgroups.length === 0 && program.limits !== null ? randomUUID() : "";
+    const mark = confinement.cgroups.length === 0 && limits !== null ? randomUUID() : "";
     const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };
     const gate = guard?.gate({ ...confinement, mark });
     const args = [
@@ -77,6 +95,7 @@ export class Launcher {
       confinement.shimCgroup,
       mark,
       guard?.endedFile ?? "",
+      daemonCgroup ?? "",
     ];
     const env = { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` };
     const stdio: StdioOptions = ["pipe", "ignore", "pipe", ...maskedDescriptors()];
@@ -97,7 +116,7 @@ export class Launcher {
       const launch: Launch = { ...confinement, mark, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
       writeAtomicallySync(join(folder, "launch.json"), JSON.stringify(launch), { draft: join(folder, "launch.new") });
       // The shim gets the command only now that launch.json is written, so no program runs unrecorded.
-      child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups, gate));
+      child.stdin.end(startScript({ ...program, environment }, folder, own.cgroups, gate));
       if ((await answer) === uncoveredLine) throw new Uncovered("it waits for the node's lease");
       if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
     } finally {
@@ -152,8 +171,8 @@ export class Launcher {
 
   /** The task's cgroups, that of version 2 first, and the pid and start time of its program while that runs. */
   locate(task: Place): Whereabouts & { readonly pid: number | undefined; readonly start: number } {
-    const [{ cgroups, shim, mark }, leader] = [readLaunch(task), leaderOf(task)];
-    return { cgroups, mark, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined, start: leader?.start ?? 0 };
+    const [{ cgroups, shim, mark, daemonCgroup }, leader] = [readLaunch(task), leaderOf(task)];
+    return { cgroups, mark, daemonCgroup, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined, start: leader?.start ?? 0 };
   }
 
   runs = (task: Place): boolean => runs(task, readLaunch(task));
@@ -196,7 +215,8 @@ const runs = (task: Place, { shim }: Launch): boolean =>
  * Ends what the program has left behind, and returns its exit. A shell gives 128 + N for signal N, and cannot tell that from such an exit
  * code, so both are reported.
  */
-async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit> {
+async function sweep({ folder }: Place, { cgroups, shim, daemonCgroup }: Launch): Promise<Exit> {
+  if (daemonCgroup !== undefined) seal(daemonCgroup);
   while (cgroups.some((cgroup) => pidsIn(cgroup).length > 0)) {
     cgroups.forEach(killAll);
     await sleep(pollMs.ending);
@@ -208,6 +228,8 @@ async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit
   const [signal = null] = Object.entries(constants.signals).find(([, number]) => 128 + number === code) ?? [];
   return { code, signal, oom: code !== 0 && cgroups.some(sawOom) };
 }
+
+export const lastLogLines = ({ folder }: Place): string => lastWords(textIn(join(folder, logName)).slice(-4_096));
 
 /** Whether the run was ended for lack of a lease. The shim stores that with the exit code, so it outlasts a boot whenever the code does. */
 export const endedWithoutLease = ({ folder }: Place): boolean => textIn(join(folder, "exit")).includes("lease");

@@ -3,13 +3,13 @@ import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { loadDriver } from "../../storage/drivers/list.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
-import type { DiskDriver, Runtime, Task } from "./runtime.ts";
+import type { DiskDriver, ReadLogin, Runtime, Task } from "./runtime.ts";
 
-type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher) => T | Promise<T>>>;
+type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher, readLogin: ReadLogin) => T | Promise<T>>>;
 
 const runtimes: Makers<Runtime> = {
   process: (_, launcher) => new ProcessRuntime(launcher),
-  container: async (dataDir, launcher) => new (await import("./container/runtime.ts")).ContainerRuntime(dataDir, launcher),
+  container: async (...parts) => new (await import("./container/runtime.ts")).ContainerRuntime(...parts),
   qemu: async (dataDir, launcher) => (await import("./vm/qemu.ts")).qemuRuntime(dataDir, launcher),
   firecracker: async (dataDir, launcher) => (await import("./vm/firecracker.ts")).firecrackerRuntime(dataDir, launcher),
 };
@@ -29,6 +29,7 @@ export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => t
 /** Its methods reject for a name that is not listed. */
 export class Runtimes {
   readonly launcher: Launcher;
+  readLogin: ReadLogin = async () => null;
   readonly #dataDir: string;
   readonly #made = new Map<unknown, unknown>();
 
@@ -49,7 +50,7 @@ export class Runtimes {
   async #get<T>(makers: Makers<T>, name: string): Promise<T> {
     const make = Object.hasOwn(makers, name) ? makers[name] : undefined;
     if (make === undefined) throw new Error(`this agent does not know ${name}; upgrade it`);
-    if (!this.#made.has(make)) this.#made.set(make, make(this.#dataDir, this.launcher));
+    if (!this.#made.has(make)) this.#made.set(make, make(this.#dataDir, this.launcher, (path) => this.readLogin(path)));
     return (await this.#made.get(make)) as T;
   }
 }

@@ -3,6 +3,7 @@ import type { Duplex, Readable, Writable } from "node:stream";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
 import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { Disk, VolumeContent } from "../../storage/drivers/content.ts";
 
 /** An assignment with what the node's open migrations add to it (migration/view.ts). */
@@ -83,6 +84,9 @@ export interface Inputs {
   readonly node?: string;
 }
 
+/** Takes the path of a registry's secret. Null: there is none. It rejects when that is not known, or the value is no login. */
+export type ReadLogin = (path: string) => Promise<RegistryLogin | null>;
+
 export type Observation =
   | { readonly state: "absent" }
   | { readonly state: "exited"; readonly exit: Exit }
@@ -121,6 +125,8 @@ export interface Runtime {
   isInInit?(task: Task): boolean;
   /** Where a running task writes, apart from its volumes. A machine has none: its disks have a size. */
   foldersOf?(task: Task): Promise<readonly string[]>;
+  /** Gives a running container the task's `hosts`. False: it has not started yet. */
+  setHosts?(task: Task): Promise<boolean>;
   /** Frees all but its log and volumes. */
   remove(task: Task): Promise<void>;
   /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */

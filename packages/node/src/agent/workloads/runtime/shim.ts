@@ -7,9 +7,9 @@ export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
 
 /**
  * The shim: it runs the workload, writes and rotates its log, kills what it leaves behind, and stores its exit code in the file `exit`.
- * It runs in the task's folder, with the workload's cgroup as $1, its own as $2, AETHER_MARK as $3 and its `endedFile` as $4; each may be
- * empty. The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without buffering, and a full disk only loses
- * lines.
+ * It runs in the task's folder, with the workload's cgroup as $1, its own as $2, AETHER_MARK as $3, its `endedFile` as $4 and the
+ * `daemonCgroup` as $5; each may be empty. The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without
+ * buffering, and a full disk only loses lines.
  */
 export const shimScript = `exec 3>&2 2>/dev/null
 [ -z "$2" ] || echo 0 >"$2/cgroup.procs"
@@ -18,6 +18,7 @@ trap : TERM HUP
   trap : TERM HUP
   setsid sh -s
   code=$?
+  [ -z "$5" ] || { echo 0 >"$5/cgroup.max.descendants"; echo 1 >"$5/cgroup.freeze"; echo 1 >"$5/cgroup.kill"; }
   [ ! -e "$4" ] || code="$code lease"
   if read -r pid rest <pid; then
     while [ -e stopping ] && kill -0 "-$pid"; do sleep 0.05; done

@@ -1,6 +1,6 @@
-/** A container's assets: copies of artifacts in the task's folder, which podman shows read-only. */
+/** A container's assets: copies of artifacts in the task's folder, which the engine shows read-only. */
 import { existsSync } from "node:fs";
-import { chmod, constants, copyFile, mkdir, writeFile } from "node:fs/promises";
+import { chmod, constants, copyFile, mkdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { UnfitArchive } from "../../archive/entries.ts";
@@ -22,7 +22,7 @@ export async function prepareAssets(task: Task, signal?: AbortSignal): Promise<v
     if (isPackedFolder(file.name)) {
       await mkdir(copy);
       const { unpack } = await import("../../archive/unpack.ts");
-      await unpack(source, copy, signal).catch((error: unknown) => {
+      await unpack(source, copy, signal, (await stat(source)).size).catch((error: unknown) => {
         throw error instanceof UnfitArchive ? new Error(`cannot unpack ${file.name}: it ${error.message}`) : error;
       });
       await makeMountPoints(task, path, copy);
@@ -32,7 +32,7 @@ export async function prepareAssets(task: Task, signal?: AbortSignal): Promise<v
   await runTool("sync", ["-f", assetsFolder(task)]);
 }
 
-/** For what is mounted below `top`, where podman cannot write. No link of an unpacked folder leads out of it. */
+/** For what is mounted below `top`, where the engine cannot write. No link of an unpacked folder leads out of it. */
 async function makeMountPoints({ template }: Task, top: string, copy: string): Promise<void> {
   const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
   const points = [

@@ -12,9 +12,14 @@ const lineBytesMax = 60_000;
 
 const secretList = ({ folder }: Task): string => join(folder, "podman-secrets");
 
-const isSecret = ({ template }: Task, name: string): boolean => template.environment[name]?.includes("${secrets:") === true;
+export const isSecret = ({ template }: Task, name: string): boolean => template.environment[name]?.includes("${secrets:") === true;
 export const hasSecretVariables = (task: Task): boolean =>
   Object.keys(task.template.environment).some((name) => isSecret(task, name));
+
+export function checkVariable(name: string, value: string): void {
+  if (!/^[A-Za-z_][\w.-]*$/.test(name)) throw new Error(`${name} cannot name a variable; use letters, digits and _`);
+  if (value.includes("\0")) throw new Error(`the variable ${name} holds a zero byte; pass it as a file`);
+}
 
 /**
  * Writes them to `file`, which is in memory. podman copies that file into its database. So a secret, and a value that does not fit one line,
@@ -24,8 +29,7 @@ export async function environmentOptions(task: Task, { environment }: Inputs, fi
   await removeSecrets(task);
   const [options, lines] = [[`--env-file=${file}`], [] as string[]];
   for (const [name, value] of Object.entries(environment)) {
-    if (!/^[A-Za-z_][\w.-]*$/.test(name)) throw new Error(`${name} cannot name a variable; use letters, digits and _`);
-    if (value.includes("\0")) throw new Error(`the variable ${name} holds a zero byte; pass it as a file`);
+    checkVariable(name, value);
     // podman takes no empty secret.
     if (value === "" || (!isSecret(task, name) && !/[\r\n]/.test(value) && Buffer.byteLength(value) <= lineBytesMax)) {
       lines.push(`${name}=${value}\n`);

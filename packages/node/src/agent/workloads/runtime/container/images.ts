@@ -1,25 +1,39 @@
-/** The agent's images in podman's store. DATA/images/HEX says which image a digest became; the file's time is its last use. */
+/**
+ * The agent's images in its engine's store. A record, DATA/images/HEX, says which image a digest became; the file's time is its last use.
+ *
+ * Invariant: a tenant has records of its own, HEX.TENANT. So it runs only what it has loaded itself, whatever else the store has.
+ */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { readdir, rm, stat, symlink, utimes, writeFile } from "node:fs/promises";
+import { readdir, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { textIn } from "../../../monitoring/telemetry/reading.ts";
-import type { Task } from "../runtime.ts";
-import { failureMessage, runTool, tolerate } from "../tool.ts";
-import { podman } from "./podman.ts";
+import { loginPath, type RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
+import { namesIn, textIn } from "../../../monitoring/telemetry/reading.ts";
+import type { ReadLogin, Task } from "../runtime.ts";
+import { failureMessage } from "../tool.ts";
+import type { ImageStore } from "./engine.ts";
+import { podmanImages } from "./podman-images.ts";
 
 /** An unused image is kept this long, because an update or a scheduled job may need it again. */
 export const unusedMsMax = 3_600_000;
-const pullMsMax = 3_600_000;
+
+interface ImageRecord {
+  readonly id: string;
+  /** The store did not have it before, so the agent may remove it. */
+  readonly isOurs: boolean;
+}
 
 export class Images {
   readonly #folder: string;
   readonly #tasks: string;
+  readonly #store: ImageStore;
+  readonly #readLogin: ReadLogin;
   readonly #loading = new Map<string, Promise<string>>();
 
-  constructor(dataDir: string) {
-    this.#folder = join(dataDir, "images");
+  constructor(dataDir: string, store = podmanImages, readLogin: ReadLogin = async () => null) {
+    this.#folder = join(dataDir, store.folder);
     this.#tasks = join(dataDir, "tasks");
+    [this.#store, this.#readLogin] = [store, readLogin];
   }
 
   /** The id of the task's image. It is loaded if there is no record of it, once for all who ask meanwhile. */
@@ -35,19 +49,24 @@ export class Images {
     return loading;
   }
 
+  /** For a task that is prepared, and so has proved its right to the image. An agent before 0.6.0 has recorded that without the tenant. */
+  async idForStart(task: Task): Promise<string> {
+    const shared = recordIn(this.#fileOf(task)) === null ? recordIn(this.#fileOf(task, null)) : null;
+    return shared?.id ?? this.idOf(task);
+  }
+
   async touch(task: Task): Promise<void> {
     await utimes(this.#fileOf(task), new Date(), new Date()).catch(() => undefined);
   }
 
-  /** Drops the record of an image that somebody has removed from podman, and says whether it did. */
+  /** Drops the records of an image that somebody has removed from the store, and says whether it did. */
   async forgetIfGone(task: Task): Promise<boolean> {
-    const known = recordIn(this.#fileOf(task));
-    if (known === null || (await failureMessage(podman("image", "exists", known.id))) === null) return false;
-    await rm(this.#fileOf(task), { force: true });
+    const known = recordIn(this.#fileOf(task)) ?? recordIn(this.#fileOf(task, null));
+    if (known === null || (await this.#store.has(known.id))) return false;
+    for (const { file } of this.#recordsOf(known.id)) await rm(file, { force: true });
     return true;
   }
 
-  /** podman refuses to remove the image of a container, also of one that has exited. */
   async removeUnused(): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const file = join(this.#folder, name);
@@ -56,53 +75,60 @@ export class Images {
         await utimes(file, new Date(), new Date());
       if (Date.now() - (await stat(file)).mtimeMs < unusedMsMax) continue;
       const known = recordIn(file);
-      if (known?.isOurs && (await failureMessage(podman("rmi", "--ignore", known.id))) !== null) continue;
+      const isLast = known !== null && this.#recordsOf(known.id).length === 1;
+      if (isLast && known.isOurs && (await failureMessage(this.#store.remove(known.id))) !== null) continue;
       await rm(file, { force: true });
     }
   }
 
   async #load(task: Task, signal: AbortSignal): Promise<string> {
-    const before = await podman("images", "--all", "--quiet", "--no-trunc");
-    const id = (await pull(task, signal)).slice(0, 64);
+    const before = await this.#store.listIds();
+    const id = await this.#fetch(task, signal);
+    const isOurs = !before.includes(id) || this.#recordsOf(id).some((other) => other.isOurs);
     mkdirSync(this.#folder, { recursive: true });
-    writeFileSync(this.#fileOf(task), `${id} ${before.includes(id) ? "found" : "loaded"}\n`, { flush: true });
+    writeFileSync(this.#fileOf(task), `${id} ${isOurs ? "loaded" : "found"}\n`, { flush: true });
     return id;
   }
 
-  #fileOf({ template: { image } }: Task): string {
+  async #fetch(task: Task, signal: AbortSignal): Promise<string> {
+    const { image } = task.template;
+    const explain = (remedy: string) => (cause: unknown) => {
+      signal.throwIfAborted();
+      throw new Error(`cannot load the image: ${errorText(cause)}; ${remedy}`, { cause });
+    };
+    if (image !== undefined && "digest" in image)
+      return this.#store
+        .load(task.artifacts[image.digest] ?? "", task.folder, signal)
+        .catch(explain(`make ${image.name} with \`${this.#store.saveCommand}\``));
+    const [reference = "", host] = /^([^/]+)\/.+@sha256:[0-9a-f]{64}$/.exec(image?.reference ?? "") ?? [];
+    if (host === undefined) throw new Error("the image has no digest; submit the workload with `aether run`");
+    const path = loginPath(host, task.tenant);
+    // A public image must load while no member answers.
+    const login: RegistryLogin | Error | null = await this.#readLogin(path).catch((error: unknown) => error as Error);
+    if (login instanceof Error)
+      return this.#store.pull(reference, null, task, signal).catch(explain(`it had no login, because ${login.message}`));
+    const remedy = login === null ? `if the image is private: aether secret set ${path} -` : `check the secret ${path}`;
+    return this.#store.pull(reference, login, task, signal).catch(explain(remedy));
+  }
+
+  #recordsOf(id: string): readonly (ImageRecord & { readonly file: string })[] {
+    return namesIn(this.#folder, /./).flatMap((name) => {
+      const [file, record] = [join(this.#folder, name), recordIn(join(this.#folder, name))];
+      return record?.id === id ? { ...record, file } : [];
+    });
+  }
+
+  #fileOf({ template: { image }, tenant: own }: Task, tenant = own): string {
     const name = image === undefined ? "" : "digest" in image ? image.digest : image.reference;
-    return join(this.#folder, /sha256:([0-9a-f]{64})$/.exec(name)?.[1] ?? "none");
+    const hex = /sha256:([0-9a-f]{64})$/.exec(name)?.[1] ?? "none";
+    return join(this.#folder, tenant === null ? hex : `${hex}.${tenant}`);
   }
 }
 
 /** A pin is a file in the folder of a task with `stay`, which may be unable to load its image again. It keeps the image without a container. */
 const pinOf = (record: string): string => `pin-${basename(record)}`;
 
-function recordIn(file: string): { readonly id: string; readonly isOurs: boolean } | null {
+function recordIn(file: string): ImageRecord | null {
   const [, id, origin] = /^([0-9a-f]{64}) (\w+)\n$/.exec(textIn(file)) ?? [];
   return id === undefined ? null : { id, isOurs: origin === "loaded" };
-}
-
-async function pull({ template: { image }, artifacts, folder }: Task, signal: AbortSignal): Promise<string> {
-  const from = (...words: readonly string[]) =>
-    runTool("podman", ["pull", "--quiet", ...words], { cwd: folder, signal, timeout: pullMsMax });
-  const explain = (remedy: string) => (cause: unknown) => {
-    signal.throwIfAborted();
-    throw new Error(`cannot load the image: ${errorText(cause)}; ${remedy}`, { cause });
-  };
-  if (image !== undefined && "digest" in image) {
-    // podman cuts a path at its first colon.
-    await rm(join(folder, "image"), { force: true });
-    await symlink(artifacts[image.digest] ?? "", join(folder, "image"));
-    return from("oci-archive:image")
-      .catch(tolerate(/index\.json/))
-      .then((id) => id ?? from("docker-archive:image"))
-      .catch(explain(`make ${image.name} with \`podman save --format oci-archive\``));
-  }
-  const [reference, host] = /^([^/]+)\/.+@sha256:[0-9a-f]{64}$/.exec(image?.reference ?? "") ?? [];
-  if (host === undefined) throw new Error("the image has no digest; submit the workload with `aether run`");
-  const isLoopback = /^(?:127(?:\.\d+){3}|localhost|\[::1\])(?::\d+)?$/.test(host);
-  return from(...(isLoopback ? ["--tls-verify=false"] : []), `docker://${reference}`).catch(
-    explain(`check that this node reaches ${host}, and is logged in there if the image is private`),
-  );
 }

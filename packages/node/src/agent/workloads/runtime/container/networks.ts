@@ -5,7 +5,7 @@ import { tolerate } from "../tool.ts";
 import { tenantBridge } from "../vlan.ts";
 import { podman } from "./podman.ts";
 
-const natName = (tenant: string | null): string => (tenant === null ? "aether" : `aether.${tenant}`);
+export const natName = (tenant: string | null): string => (tenant === null ? "aether" : `aether.${tenant}`);
 const natOptions = ["--opt=isolate=true", "--disable-dns"];
 const create = (name: string, options: readonly string[]) =>
   podman("network", "create", ...options, name).catch(tolerate(/already exists/));
@@ -19,6 +19,15 @@ export async function readSubnets(tenant: string | null): Promise<readonly strin
     knownSubnets.get(tenant) ?? (await inspect().catch(() => create(natName(tenant), natOptions).then(inspect))).split(" ");
   knownSubnets.set(tenant, subnets);
   return subnets;
+}
+
+/**
+ * netavark does not translate between IPv6 and IPv4, and Docker only by a proxy that can be off. A dual-stack network would turn on IPv6
+ * forwarding, at which Linux ignores the router advertisements that may give the node its route.
+ */
+export function expectIpv4(host: string, ports: Task["ports"]): void {
+  if (isIPv6(host) && Object.keys(ports).length > 0)
+    throw new Error(`a root agent publishes no ports of containers at ${host}: choose a node with an IPv4 address`);
 }
 
 export class Networks {
@@ -37,10 +46,7 @@ export class Networks {
       this.#hasPasta ??= await usesPasta();
       return this.#hasPasta ? [pastaOption(host)] : [];
     }
-    // netavark does not translate between IPv6 and IPv4. A dual-stack network would turn on IPv6 forwarding, at which Linux ignores the
-    // router advertisements that may give the node its route.
-    if (isIPv6(host) && Object.keys(ports).length > 0)
-      throw new Error(`a root agent publishes no ports of containers at ${host}: choose a node with an IPv4 address`);
+    expectIpv4(host, ports);
     const nat = await this.#make(natName(tenant), ...natOptions);
     if (bridge === null) return [`--network=${nat}`];
     const tagged = await this.#make(`aether-vlan${vlan}`, "--driver=macvlan", `--opt=parent=${bridge}`, "--ipam-driver=none");

@@ -1,0 +1,66 @@
+/** The files and folders of the node that a container gets, under either engine. */
+import { readdirSync } from "node:fs";
+import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
+import { isReader } from "@aether/core/internal/workloads/spec/storage";
+import type { Inputs, Task } from "../runtime.ts";
+import { assetPath } from "./assets.ts";
+
+export interface Bind {
+  readonly source: string;
+  /** In the container, absolute. */
+  readonly path: string;
+  readonly isReadOnly: boolean;
+  /** No other container has it, so it may get this one's SELinux label. */
+  readonly isPrivate: boolean;
+  /** It is given to the container's user, with all that is in it. */
+  readonly isGiven: boolean;
+}
+
+const absolute = (path: string): string => (path.startsWith("/") ? path : `/${path}`);
+
+export function listBinds(task: Task, { files }: Inputs): readonly Bind[] {
+  const { volumes, mounts, container: { assets = [] } = {} } = task.template;
+  const copy = { isReadOnly: true, isPrivate: true };
+  return [
+    ...files.map(({ source, path }) => ({ source, path, ...copy, isGiven: true })),
+    ...volumes.map((volume) => {
+      const { path: source = "", isOwned } = task.volumes[volume.name] ?? {};
+      return {
+        source,
+        path: volume.path,
+        isReadOnly: volume.readOnly === true,
+        // A reader must not take the writer's label away, and NFS has one label for all.
+        isPrivate: !isReader(volume) && volume.driver !== "nfs",
+        // Once it holds data, the container has chosen the owners.
+        isGiven: !(isOwned ?? !isEmpty(source)),
+      };
+    }),
+    ...mounts.map(({ source, path, readOnly }) => ({ source, path, isReadOnly: readOnly, isPrivate: false, isGiven: false })),
+    // Everybody may read an unpacked folder. A single file has its own mode, so it belongs to the image's user, as `files` do.
+    ...assets.map(({ file, path }, at) => ({ source: assetPath(task, at), path, ...copy, isGiven: !isPackedFolder(file.name) })),
+  ].map((bind) => ({ ...bind, path: absolute(bind.path) }));
+}
+
+/**
+ * Those of an image's VOLUMEs whose content a restart would lose without a word. An engine makes a volume unless something is mounted at
+ * that very path, so a mount above it does not help. One below it shows that the author knows where the data lies.
+ */
+export function findUnkeptVolumes({ template }: Task, declared: readonly string[]): readonly string[] {
+  const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
+  const asFolder = (path: string): string => `${absolute(path)}/`.replaceAll(/\/+/g, "/");
+  const [writable, others] = [[...volumes, ...mounts], [...files, ...assets, ...tmpfs]];
+  return declared.filter(
+    (volume) =>
+      !writable.some(({ path }) => asFolder(path).startsWith(asFolder(volume))) &&
+      !others.some(({ path }) => asFolder(path) === asFolder(volume)),
+  );
+}
+
+/** An agent without root cannot read a folder that the container's user owns already. */
+function isEmpty(folder: string): boolean {
+  try {
+    return readdirSync(folder).length === 0;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,118 @@
+/** The body of Docker's ContainerCreate. It gives a container what podman.ts gives it. */
+import { usualCapabilities } from "@aether/core/internal/identity/admin/host-access";
+import { portKey } from "@aether/core/internal/workloads/spec/needs";
+import { startCommand } from "../../init.ts";
+import type { Inputs, Task } from "../../runtime.ts";
+import type { Bind } from "../binds.ts";
+import { pidsMax } from "../engine.ts";
+import { checkVariable, hasSecretVariables, isSecret } from "../environment.ts";
+import { natName } from "../networks.ts";
+import { taskArguments } from "../podman.ts";
+import type { ImageConfig } from "./images.ts";
+import { withSecrets } from "./secrets.ts";
+
+interface Parts {
+  readonly imageId: string;
+  readonly image: ImageConfig;
+  readonly binds: readonly Bind[];
+  readonly cgroupParent: string;
+}
+
+const periodUs = 100_000;
+/** Docker refuses less. */
+const memoryBytesMin = 6 * 2 ** 20;
+/** What podman leaves writable in a read-only container. */
+const scratchFolders = ["/tmp", "/var/tmp", "/run"];
+
+export function listPlainVariables(task: Task, { environment }: Inputs): readonly string[] {
+  for (const [name, value] of Object.entries(environment)) checkVariable(name, value);
+  return Object.entries(environment).flatMap(([name, value]) => (isSecret(task, name) ? [] : `${name}=${value}`));
+}
+
+export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
+  const { user = "", ports, stop, container = {} } = task.template;
+  const published = ports.map(({ name, to, protocol }) => ({
+    key: portKey(to ?? task.ports[name] ?? 0, protocol),
+    HostIp: task.host,
+    HostPort: String(task.ports[name]),
+  }));
+  const command = findCommand(task, parts.image);
+  return {
+    Image: `sha256:${parts.imageId}`,
+    Hostname: `${task.workload}-${task.slot}`.slice(0, 64),
+    User: user,
+    WorkingDir: container.workingDir ?? "",
+    Env: listPlainVariables(task, inputs),
+    Entrypoint: hasSecretVariables(task) ? withSecrets(command) : command,
+    ExposedPorts: Object.fromEntries(published.map(({ key }) => [key, {}])),
+    Healthcheck: { Test: ["NONE"] },
+    // For a daemon that stops.
+    StopSignal: stop.signal,
+    StopTimeout: Math.ceil(stop.graceMs / 1_000),
+    AttachStdout: true,
+    AttachStderr: true,
+    HostConfig: {
+      NetworkMode: natName(task.tenant),
+      PortBindings: Object.groupBy(published, ({ key }) => key),
+      Dns: task.resolver?.nameservers ?? [],
+      ExtraHosts: Object.entries(task.hosts ?? {}).map(([name, address]) => `${name}:${address}`),
+      // The daemon's own defaults for these can be others. It must never start a container by itself.
+      RestartPolicy: { Name: "no" },
+      LogConfig: { Type: "none" },
+      Init: false,
+      IpcMode: "private",
+      CgroupnsMode: "private",
+      CgroupParent: parts.cgroupParent,
+      ...buildLimits(task),
+      ...buildPrivileges(task),
+      ...buildMounts(task, parts.binds),
+    },
+  };
+}
+
+function findCommand(task: Task, { Entrypoint, Cmd }: ImageConfig): readonly string[] {
+  const [own, args] = [startCommand(task), taskArguments(task)];
+  const command = own.length > 0 ? own : [...(Entrypoint ?? []), ...(args.length > 0 ? args : (Cmd ?? []))];
+  if (command.length === 0) throw new Error("the image has neither ENTRYPOINT nor CMD; give the workload a command");
+  return command;
+}
+
+function buildLimits({ template: { resources } }: Task): object {
+  const memory = resources.memoryBytes === 0 ? 0 : Math.max(memoryBytesMin, resources.memoryBytes);
+  const quotaUs = Math.round((Math.max(10, resources.cpuMillis) * periodUs) / 1_000);
+  return {
+    Memory: memory,
+    MemorySwap: memory,
+    ...(resources.cpuMillis > 0 && { CpuPeriod: periodUs, CpuQuota: quotaUs }),
+    PidsLimit: pidsMax,
+    OomScoreAdj: 500,
+  };
+}
+
+/** Docker's own default has NET_RAW, MKNOD and AUDIT_WRITE too, for which a tenant needs a grant. */
+function buildPrivileges({ template }: Task): object {
+  const { capabilities = [], dropCapabilities: dropped = [], sysctls = {}, devices = [] } = template.container ?? {};
+  const kept = dropped.includes("ALL") ? [] : [...usualCapabilities, "SYS_CHROOT"].filter((name) => !dropped.includes(name));
+  return {
+    CapDrop: ["ALL"],
+    CapAdd: [...new Set([...kept, ...capabilities])],
+    Sysctls: sysctls,
+    Devices: devices.map(({ source, path, readOnly }) => ({
+      PathOnHost: source,
+      PathInContainer: path,
+      CgroupPermissions: readOnly ? "r" : "rw",
+    })),
+  };
+}
+
+function buildMounts({ template: { container = {}, resources } }: Task, binds: readonly Bind[]): object {
+  const { readOnlyRoot = false, tmpfs = [] } = container;
+  const scratch = readOnlyRoot ? scratchFolders.filter((path) => !binds.some((bind) => bind.path === path)) : [];
+  const inMemory: typeof tmpfs = [...scratch.map((path) => ({ path })), ...tmpfs];
+  return {
+    ReadonlyRootfs: readOnlyRoot,
+    Mounts: binds.map(({ source, path, isReadOnly }) => ({ Type: "bind", Source: source, Target: path, ReadOnly: isReadOnly })),
+    // Docker's default is noexec.
+    Tmpfs: Object.fromEntries(inMemory.map(({ path, sizeBytes = resources.memoryBytes }) => [path, `exec,mode=1777,size=${sizeBytes}`])),
+  };
+}

@@ -1,0 +1,163 @@
+/**
+ * Docker Engine. The container is a child of the daemon, so nothing that ends it goes through the daemon: it lies in a cgroup of the agent's,
+ * which the launcher kills when the attached command has ended, and the deadman when the lease has.
+ */
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { lackOfUnified, pidsIn } from "../../cgroups.ts";
+import { lastLogLines, type Launcher } from "../../launcher.ts";
+import { processOf } from "../../processes.ts";
+import type { Inputs, Observation, Task } from "../../runtime.ts";
+import { failureMessage, runTool, toolEnvironment } from "../../tool.ts";
+import { listBinds, type Bind } from "../binds.ts";
+import { startMsMax, type Engine } from "../engine.ts";
+import { hasSecretVariables } from "../environment.ts";
+import { expectIpv4 } from "../networks.ts";
+import { containerName } from "../podman.ts";
+import { docker, dockerCommand, ifStatus, inspect } from "./api.ts";
+import { attachCommand } from "./attach.ts";
+import { endWholeAtOom, findFirstProcess, makeCgroup, removeSlice } from "./cgroup.ts";
+import { buildConfig, listPlainVariables } from "./config.ts";
+import { dockerImages, readImageConfig, type ImageConfig } from "./images.ts";
+import { readSubnets } from "./networks.ts";
+import { giveToUser } from "./owner.ts";
+import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
+
+interface Daemon {
+  readonly CgroupDriver: string;
+  readonly CgroupVersion: string;
+  readonly SecurityOptions: readonly string[] | null;
+}
+
+interface Container {
+  readonly State: { readonly Status: string; readonly Pid: number; readonly Error: string };
+  readonly HostsPath: string;
+  readonly Mounts: readonly { readonly Type: string; readonly Source: string }[];
+}
+
+/** Under each of these a container could not use the files and volumes that it is given. */
+const unsupportedModes = { rootless: "rootless Docker", userns: "Docker with userns-remap", selinux: "Docker with selinux-enabled" };
+/** Docker always has keys that detach from a terminal, by default Ctrl-P and Ctrl-Q. Nobody types these. */
+const detachKeys = "ctrl-^,ctrl-\\,ctrl-^,ctrl-\\,ctrl-^";
+
+const describe = (task: Task) => inspect<Container>(`/containers/${containerName(task)}/json`);
+
+export class DockerEngine implements Engine {
+  readonly images = dockerImages;
+  readonly #dataDir: string;
+  readonly #launcher: Launcher;
+
+  constructor(dataDir: string, launcher: Launcher) {
+    [this.#dataDir, this.#launcher] = [dataDir, launcher];
+  }
+
+  async probe(): Promise<string | null> {
+    if (process.getuid?.() !== 0) return "only an agent that runs as root can use Docker; without root, install podman";
+    return lackOfUnified() ?? failureMessage(readDaemon().then(() => runTool("docker", ["--version"])));
+  }
+
+  async prepare(task: Task): Promise<void> {
+    if (task.vlan !== null && process.env["AETHER_UPLINK"])
+      throw new Error(`under Docker a container cannot join VLAN ${task.vlan}; run it on a node with podman`);
+    expectIpv4(task.host, task.ports);
+    await readSubnets(task.tenant);
+  }
+
+  async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
+    await this.remove(task);
+    await this.prepare(task);
+    const [name, { CgroupDriver }, image] = [containerName(task), await readDaemon(), await readImageConfig(imageId)];
+    const binds = [...listBinds(task, inputs), ...(await this.#writeSecrets(task, inputs, image))];
+    await this.#launcher.startThroughDaemon(task, async () => {
+      const { path: cgroup, parent: cgroupParent } = await makeCgroup(this.#dataDir, task, CgroupDriver);
+      const json = buildConfig(task, inputs, { imageId, image, binds, cgroupParent });
+      await docker("POST", `/containers/create?name=${name}`, { json });
+      await giveToUser(name, task.template.user ?? image.User ?? "", binds);
+      return { cgroup, command: attachCommand(name, cgroup), environment: toolEnvironment(), cwd: task.folder };
+    });
+    await this.#awaitStart(task);
+  }
+
+  async observe(task: Task, seen: Observation): Promise<Observation> {
+    if (seen.state === "running") endWholeAtOom(this.#cgroupOf(task));
+    return seen;
+  }
+
+  pidOf = (task: Task): number | null => (this.#cgroupOf(task) === "" ? null : findFirstProcess(this.#cgroupOf(task)));
+
+  /** With containerd's store Docker does not name the layer, but the kernel does. */
+  async foldersOf(task: Task): Promise<readonly string[]> {
+    const layer = /^(?:\S+ ){4}\/ .*[ ,]upperdir=([^,\s]+)/m.exec(textIn(`/proc/${this.pidOf(task)}/mountinfo`))?.[1] ?? [];
+    return [layer, (await describe(task)).Mounts.flatMap(({ Type, Source }) => (Type === "volume" ? Source : []))].flat();
+  }
+
+  hostsFileOf = async (task: Task): Promise<string> => (await describe(task)).HostsPath;
+
+  execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
+    const options = ["--interactive", ...(hasTerminal ? ["--tty", `--detach-keys=${detachKeys}`] : [])];
+    const inside = hasSecretVariables(task) ? withSecrets(command) : command;
+    return [...dockerCommand(), "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...inside];
+  }
+
+  /** The container goes first: its cgroup is sealed, and so stands in the way of a start that the daemon has yet to carry out. */
+  async remove(task: Task): Promise<void> {
+    await docker("DELETE", `/containers/${containerName(task)}?force=1&v=1`).catch(ifStatus(404));
+    await removeSlice(this.#dataDir, task);
+  }
+
+  #cgroupOf = (task: Task): string => this.#launcher.locate(task).daemonCgroup ?? "";
+
+  async #writeSecrets(task: Task, inputs: Inputs, image: ImageConfig): Promise<readonly Bind[]> {
+    if (!hasSecretVariables(task)) return [];
+    const source = join(this.#launcher.runFolder(task), "docker-secrets");
+    await rm(source, { force: true });
+    await writeFile(source, renderSecrets(task, inputs, [...(image.Env ?? []), ...listPlainVariables(task, inputs)]), { mode: 0o400 });
+    return [{ source, path: secretsPath, isReadOnly: true, isPrivate: true, isGiven: true }];
+  }
+
+  async #awaitStart(task: Task): Promise<void> {
+    const began = performance.now();
+    for (let waitedMs = 0; waitedMs < startMsMax; waitedMs = performance.now() - began) {
+      const isAttached = this.#launcher.locate(task).pid !== undefined;
+      const { Status, Pid, Error: error } = (await describe(task)).State;
+      if (Status !== "created") return this.#expectConfined(task, Pid);
+      if (!isAttached) {
+        await this.#launcher.stop(task, null, 1_000);
+        const why = error.replace(/^.*unable to start container process: /, "").slice(-320) || lastLogLines(task);
+        const lacksShell = hasSecretVariables(task) && why.includes('"/bin/sh"');
+        throw new Error(
+          lacksShell
+            ? "under Docker a secret in a variable needs /bin/sh in the image; pass it as a file, or use a node with podman"
+            : `docker cannot start a container: ${why}`,
+        );
+      }
+      await sleep(Math.min(500, 50 + waitedMs / 5));
+    }
+    throw new Error("docker cannot start a container: it took too long");
+  }
+
+  /** A daemon in a virtual machine or in other namespaces would make the container where neither a stop nor the deadman finds it. */
+  async #expectConfined(task: Task, pid: number): Promise<void> {
+    const cgroup = this.#cgroupOf(task);
+    if (pid === 0 || pidsIn(cgroup).includes(pid)) return endWholeAtOom(cgroup);
+    // It may have ended just now, and Docker learns that a moment later.
+    if (processOf(pid)?.isZombie !== false) {
+      const waited = docker("POST", `/containers/${containerName(task)}/wait`, { timeoutMs: 30_000 });
+      if ((await failureMessage(waited)) === null) return;
+    }
+    await this.remove(task);
+    throw new Error("Docker has started the container outside of the agent's cgroup; run both directly on this machine");
+  }
+}
+
+async function readDaemon(): Promise<Daemon> {
+  const daemon = await inspect<Daemon>("/info");
+  for (const [mode, text] of Object.entries(unsupportedModes))
+    if (daemon.SecurityOptions?.some((option) => option.startsWith(`name=${mode}`)) === true)
+      throw new Error(`${text} is not supported; install podman`);
+  if (daemon.CgroupVersion !== "2" || !["systemd", "cgroupfs"].includes(daemon.CgroupDriver))
+    throw new Error("Docker does not use cgroup v2; install 20.10 or later");
+  return daemon;
+}

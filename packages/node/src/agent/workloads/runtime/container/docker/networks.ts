@@ -1,0 +1,23 @@
+/** Docker's networks: a bridge with NAT for each tenant, which Docker keeps apart from all others. They are never removed. */
+import { natName } from "../networks.ts";
+import { docker, ifStatus, inspect } from "./api.ts";
+
+interface Network {
+  readonly IPAM: { readonly Config: readonly { readonly Subnet: string }[] | null };
+}
+
+/** Before API 1.44 two requests at once can make two networks of one name, which no container can then join. */
+const asking = new Map<string | null, Promise<readonly string[]>>();
+
+/** Makes the network if it is missing. It asks each time, because `docker network prune` removes one that is idle. */
+export function readSubnets(tenant: string | null): Promise<readonly string[]> {
+  const read = () => inspect<Network>(`/networks/${natName(tenant)}`);
+  const create = () => docker("POST", "/networks/create", { json: { Name: natName(tenant), Driver: "bridge", CheckDuplicate: true } });
+  const ask = async (): Promise<readonly string[]> => {
+    const network = (await read().catch(ifStatus(404))) ?? (await create().catch(ifStatus(409)).then(read));
+    return (network.IPAM.Config ?? []).map(({ Subnet }) => Subnet);
+  };
+  const answer = asking.get(tenant) ?? ask().finally(() => asking.delete(tenant));
+  asking.set(tenant, answer);
+  return answer;
+}

@@ -1,0 +1,47 @@
+/** What differs between podman and Docker. The rest of a container's life is in runtime.ts. */
+import type { RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
+import type { Inputs, Observation, Task } from "../runtime.ts";
+
+export interface Engine {
+  readonly images: ImageStore;
+  /** Why it cannot run containers on this node, or null. */
+  probe(): Promise<string | null>;
+  /** Makes the task's networks, or says why it cannot have them. */
+  prepare(task: Task): Promise<void>;
+  /** Replaces the task's container, and runs the new one under the launcher. Resolves when that has had a process. */
+  run(task: Task, inputs: Inputs, imageId: string): Promise<void>;
+  /** The launcher's observation, completed. */
+  observe(task: Task, seen: Observation): Promise<Observation>;
+  /** The container's first process, while the launcher runs the task. */
+  pidOf(task: Task): number | null;
+  /** Its writable layer, and the anonymous volumes of its image. */
+  foldersOf(task: Task): Promise<readonly string[]>;
+  /** The file of the node that is its /etc/hosts. */
+  hostsFileOf(task: Task): Promise<string>;
+  /** The command line that runs `command` in it. `variables` are NAME=VALUE, and no secrets. */
+  execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[];
+  /** Removes a container that has ended, with the anonymous volumes of its image. */
+  remove(task: Task): Promise<void>;
+}
+
+/** An id is 64 hexadecimal digits. */
+export interface ImageStore {
+  /** In the agent's data folder, for the records of images.ts. */
+  readonly folder: string;
+  /** The command that makes an archive. */
+  readonly saveCommand: string;
+  /** A text that has the ids of all images. */
+  listIds(): Promise<string>;
+  load(archive: string, taskFolder: string, signal: AbortSignal): Promise<string>;
+  /** It must prove that the login may read the image, also if the store has it already. */
+  pull(reference: string, login: RegistryLogin | null, task: Task, signal: AbortSignal): Promise<string>;
+  has(id: string): Promise<boolean>;
+  /** The paths of its VOLUME instructions. */
+  volumesOf(id: string): Promise<readonly string[]>;
+  /** Rejects while a container has the image, also one that has exited. */
+  remove(id: string): Promise<void>;
+}
+
+export const startMsMax = 300_000;
+export const pullMsMax = 3_600_000;
+export const pidsMax = 8_192;

@@ -1,0 +1,161 @@
+/** podman: `podman run` in the foreground, with the container below the task's cgroup. */
+import { existsSync } from "node:fs";
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
+import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { confine, lackOfUnified, removeCgroup, type Limits } from "../cgroups.ts";
+import { lastLogLines, type Launcher } from "../launcher.ts";
+import { macAddress } from "../mac-address.ts";
+import type { Inputs, Observation, Task } from "../runtime.ts";
+import { logName } from "../shim.ts";
+import { failureMessage, runTool, tolerate, toolEnvironment } from "../tool.ts";
+import { startMsMax, type Engine } from "./engine.ts";
+import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
+import { Networks } from "./networks.ts";
+import { podmanImages } from "./podman-images.ts";
+import { commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
+import { admitPublishedPorts } from "./published-ports.ts";
+
+type Place = Pick<Task, "id" | "folder">;
+
+const retrialMs = 30_000;
+const trialMsMax = 60_000;
+const trialLimits: Limits = { cpuMillis: 1_000, memoryBytes: 64 * 2 ** 20 };
+
+export class PodmanEngine implements Engine {
+  readonly images = podmanImages;
+  readonly #dataDir: string;
+  readonly #launcher: Launcher;
+  readonly #networks = new Networks();
+  #canLimit: boolean | undefined;
+  #trial: Promise<string | null> | undefined;
+
+  constructor(dataDir: string, launcher: Launcher) {
+    [this.#dataDir, this.#launcher] = [dataDir, launcher];
+  }
+
+  /** It runs a trial container until one has worked, at most once in `retrialMs`. */
+  async probe(): Promise<string | null> {
+    const version = await podman("--version").catch((error: unknown) => error as Error);
+    if (version instanceof Error) return version.message;
+    if (/version (?:[0-3]|4\.[0-2])\./.test(version)) return `${version} is too old; install 4.3 or later`;
+    if (lackOfUnified() !== null) return lackOfUnified();
+    this.#trial ??= failureMessage(this.#runTrial()).then((obstacle) => {
+      if (obstacle !== null) setTimeout(() => (this.#trial = undefined), retrialMs).unref();
+      return obstacle;
+    });
+    return this.#trial;
+  }
+
+  async prepare(task: Task): Promise<void> {
+    await this.#networks.options(task);
+  }
+
+  async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
+    await this.remove(task);
+    const options = [
+      ...(await this.#networks.options(task, macAddress(task, "tenant"))),
+      ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
+      ...taskOptions(task, inputs),
+    ];
+    await this.#run(task, task.template.resources, [...options, imageId, ...taskArguments(task)], hasSecretVariables(task));
+    if (process.getuid?.() === 0) await admitPublishedPorts();
+  }
+
+  async observe(task: Task, seen: Observation): Promise<Observation> {
+    if (seen.state === "absent") return seen;
+    if (seen.state === "exited") return { state: "exited", exit: await this.#stopSurvivor(task, seen.exit) };
+    const unenforced = this.#hasLimits() ? [] : (["cpu", "memory"] as const);
+    return { state: "running", exited: seen.exited.then((exit) => this.#stopSurvivor(task, exit)), unenforced };
+  }
+
+  pidOf = (task: Place): number | null => Number(textIn(pidFile(task))) || null;
+
+  async foldersOf(task: Task): Promise<readonly string[]> {
+    const format = '{{index .GraphDriver.Data "UpperDir"}}{{range .Mounts}}{{if eq .Type "volume"}}\t{{.Source}}{{end}}{{end}}';
+    return (await podman("container", "inspect", `--format=${format}`, containerName(task))).split("\t").filter(Boolean);
+  }
+
+  hostsFileOf = (task: Task): Promise<string> => podman("container", "inspect", "--format={{.HostsPath}}", containerName(task));
+
+  execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
+    const options = ["--interactive", "--detach-keys=", ...(hasTerminal ? ["--tty"] : [])];
+    return ["podman", "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...command];
+  }
+
+  /** It tries twice: when conmon was killed, the first attempt only notices that. */
+  async remove(task: Task): Promise<void> {
+    const remove = () => podman("rm", "--force", "--ignore", "--volumes", "--time=0", containerName(task));
+    if ((await this.#launcher.observe(task)).state !== "absent")
+      await remove()
+        .catch(remove)
+        .catch(tolerate(/^podman is not installed/));
+    await removeSecrets(task);
+  }
+
+  /** Resolves when the container has a process. */
+  async #run(task: Place, limits: Limits, words: readonly string[], hasSecrets = false): Promise<void> {
+    const runFolder = this.#launcher.runFolder(task);
+    await rm(pidFile(task), { force: true });
+    const options = [`--name=${containerName(task)}`, `--pidfile=${pidFile(task)}`, ...commonOptions];
+    const all = [...options, ...limitOptions(this.#hasLimits() ? limits : null), ...words];
+    if (hasSecrets) {
+      // At the start podman writes all variables into the container's bundle folder. So create the container, and move that folder into memory.
+      await runTool("podman", ["create", ...all], { timeout: startMsMax }).catch((cause: unknown) => {
+        this.#networks.forget();
+        throw new Error(`podman cannot start a container: ${errorText(cause)}`, { cause });
+      });
+      await moveBundle(task, join(runFolder, "bundle"));
+    }
+    const command = hasSecrets ? ["podman", "start", "--attach", containerName(task)] : ["podman", "run", ...all];
+    await this.#launcher.start(task, { command, environment: toolEnvironment(), cwd: task.folder, limits: null });
+    const began = performance.now();
+    const waitedMs = () => performance.now() - began;
+    while (this.pidOf(task) === null && this.#launcher.locate(task).pid !== undefined && waitedMs() < startMsMax)
+      await sleep(Math.min(200, 20 + waitedMs() / 10));
+    if (this.pidOf(task) !== null) return;
+    await this.#launcher.stop(task, null, 1_000);
+    this.#networks.forget();
+    throw new Error(`podman cannot start a container: ${waitedMs() < startMsMax ? lastLogLines(task) : "it took too long"}`);
+  }
+
+  /** The node's own `true` in a container like any other. It needs no image. */
+  async #runTrial(): Promise<void> {
+    const task = { id: "probe", folder: join(this.#dataDir, "podman-probe") };
+    const root = join(task.folder, "root");
+    await mkdir(root, { recursive: true });
+    const system = ["/usr", "/bin", "/lib", "/lib64"].filter(existsSync).map((path) => `--volume=${path}:${path}:ro`);
+    try {
+      const options = [
+        ...(await this.#networks.options({ tenant: null, vlan: null })),
+        ...system,
+        "--security-opt=label=disable",
+      ];
+      await this.#run(task, trialLimits, [...options, "--rm", "--rootfs", root, "true"]);
+      await this.#launcher.stop(task, null, trialMsMax);
+      const seen = await this.#launcher.observe(task);
+      if (seen.state !== "exited" || seen.exit.code !== 0)
+        throw new Error(`podman cannot run a container: ${lastLogLines(task)}`);
+    } finally {
+      await this.#launcher.remove(task);
+      await rm(join(task.folder, logName), { force: true });
+    }
+  }
+
+  /** Stops the container after podman has failed. Without a cgroup of ours around it, a container survives a podman that was killed. */
+  async #stopSurvivor(task: Task, exit: Exit): Promise<Exit> {
+    if (!this.#hasLimits() && exit.code !== 0) await failureMessage(podman("stop", "--ignore", "--time=0", containerName(task)));
+    return exit;
+  }
+
+  /** Whether the launcher's cgroups can enforce CPU and memory limits. It finds out once, with a cgroup that it removes again. */
+  #hasLimits(): boolean {
+    if (this.#canLimit !== undefined) return this.#canLimit;
+    const { cgroups, unenforced } = confine(this.#dataDir, "limits", trialLimits);
+    cgroups.forEach(removeCgroup);
+    return (this.#canLimit = unenforced.length === 0);
+  }
+}
