@@ -18,7 +18,7 @@ import { isSignedBy } from "./link/keys.ts";
 import { answerLog } from "./log-topic.ts";
 import { checkMachine } from "./machine-check.ts";
 import { startModules } from "./modules.ts";
-import { chooseEngine } from "./workloads/runtime/container/engine-choice.ts";
+import { engineTelemetry } from "./workloads/runtime/container/engine-choice.ts";
 import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
 import { OwnHost } from "./own-host.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
@@ -141,10 +141,7 @@ export class AgentProcess {
       isSignedBy,
       saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
       saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
-      telemetry: () => {
-        const containerEngine = chooseEngine(this.#folder.path);
-        return { ...this.#sampler.sample(), ...work.pools.telemetry, ...(containerEngine && { containerEngine }) };
-      },
+      telemetry: () => ({ ...this.#sampler.sample(), ...work.pools.telemetry, ...engineTelemetry(this.#folder.path) }),
       topics: new Map([["log", (body) => answerLog(readLog, body)], ...modules.topics]),
       onBroadcast: (frame) => work.names.take(frame),
       onHorizon: (horizon) => work.ports.confirm(horizon),

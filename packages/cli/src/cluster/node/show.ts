@@ -48,7 +48,17 @@ export const run: Run = async (call, shell) => {
   const { storagePools: pools, containerEngine: engine } = telemetry ?? {};
   connection.close();
   if (call.output === "json") {
-    const shown = { ...node, instances, reserved, storagePools: pools, containerEngine: engine, fence, fencing, system, roleBundle: role };
+    const shown = {
+      ...node,
+      instances,
+      reserved,
+      storagePools: pools,
+      containerEngine: engine,
+      fence,
+      fencing,
+      system,
+      roleBundle: role,
+    };
     shell.out(`${JSON.stringify({ ...shown, entries: history.map(({ entry }) => entry) })}\n`);
     return exit.done;
   }

@@ -52,7 +52,7 @@ async function buildAndSave(context: string, options: readonly string[], tag: st
 /** A signal would end the process without its `exit` event. A command that has a handler of its own decides by itself when it ends. */
 function removeFoldersAtExit(): void {
   process.once("exit", () => folders.forEach((each) => rmSync(each, { recursive: true, force: true })));
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.prependListener(signal, () => {
       if (process.listenerCount(signal) === 1) process.exit(exit.interrupted);
     });

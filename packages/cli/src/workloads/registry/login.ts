@@ -2,17 +2,11 @@
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { runToEnd } from "@aether/node/internal/host/run-to-end";
+import type { Login } from "@aether/node/internal/workloads/registry/client";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readTextIfThere } from "../../base/terminal/text-file.ts";
 import { canonicalHost, dockerHub, type ImageReference } from "./reference.ts";
-
-export interface Login {
-  /** "user:password" in base64. */
-  readonly basic: string;
-  /** The file or helper that has it. */
-  readonly source: string;
-}
 
 interface AuthFile {
   readonly auths?: Readonly<Record<string, { readonly auth?: unknown } | null>>;

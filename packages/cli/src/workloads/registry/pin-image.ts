@@ -1,157 +1,58 @@
-/** Turns an image's tag into a digest, by the OCI distribution API, so that all nodes run the same bytes. */
-import { createHash } from "node:crypto";
-import { isLoopback } from "@aether/cloud/internal/http/endpoints";
-import { parseJson } from "@aether/cloud/internal/http/json";
-import type { HttpResponse, Method, Transport } from "@aether/cloud/internal/http/transport";
-import { defaultTransportLimits, makeHttpTransport } from "@aether/cloud/internal/http/http-transport";
-import { exit, Failure } from "../../base/terminal/failure.ts";
-import { findLogin, type Login } from "./login.ts";
-import { dockerHub, parseReference, type ImageReference } from "./reference.ts";
+/** Asks registries from this computer, with the logins of podman and Docker. All throw a Failure. */
+import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
+import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { pinReference, withRegistry, type Logins } from "@aether/node/internal/workloads/registry/client";
+import { InputFault } from "@aether/node/internal/base/process/input-fault";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { throwAsFailure } from "../../base/terminal/input-fault.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { findLogin } from "./login.ts";
+import { parseReference, type ImageReference } from "./reference.ts";
 
-const limits = { ...defaultTransportLimits, exchangeMs: 30_000, responseBytesMax: 4 * 1024 * 1024 };
-const redirectsMax = 3;
-const manifestTypes = [
-  "application/vnd.oci.image.index.v1+json",
-  "application/vnd.oci.image.manifest.v1+json",
-  "application/vnd.docker.distribution.manifest.list.v2+json",
-  "application/vnd.docker.distribution.manifest.v2+json",
-];
-const accept = [...manifestTypes, "application/json"].join(", ");
-const byDigest = "or name the image by its digest, as REPOSITORY@sha256:…, which needs no answer from the registry";
+const ownLogins = (image: ImageReference, env: NodeJS.ProcessEnv): Logins => ({
+  find: () => findLogin(image, env),
+  remedy: `podman login ${image.host}`,
+});
 
-/**
- * "host/repository:tag" → "host/repository@sha256:…". An image for several platforms is pinned to its index, from which each node takes
- * its own. A name with a digest is only completed. Throws a Failure.
- */
+/** "host/repository:tag" → "host/repository@sha256:…". */
 export async function pinImage(name: string, env: NodeJS.ProcessEnv = process.env, signal?: AbortSignal): Promise<string> {
   const image = parseReference(name);
-  return `${image.host}/${image.repository}@${image.digest ?? (await withRegistry(image, (registry) => registry.digest(env), signal))}`;
+  return pinReference(image, ownLogins(image, env), signal).catch(throwAsFailure);
+}
+
+/** The same for a workload of this tenant. Where this computer has no login or no way to the registry, a member asks with the cluster's. */
+export async function pinWorkloadImage(name: string, tenant: string | undefined, api: Api, shell: Shell): Promise<string> {
+  const image = parseReference(name);
+  const path = loginPath(image.host, tenant);
+  const remedy = `aether secret set ${path} -`;
+  const hasClusterLogin = async (): Promise<boolean> => {
+    const { secrets } = await clientOf(api).secrets.list({ query: { tenant } });
+    // A tenant's people see their secrets without the prefix.
+    return secrets.some((one) => [one.name, inTenant(one.name, tenant)].includes(path));
+  };
+  let isLoggedIn = false;
+  const find = () => findLogin(image, shell.env).then((login) => ((isLoggedIn = login !== null), login));
+  const reference = await pinReference(image, { find, remedy }).catch(async (error: unknown) => {
+    if (!(error instanceof InputFault)) throw error;
+    isLoggedIn = false;
+    try {
+      return (await clientOf(api).images.resolve({ query: { image: name, tenant }, timeoutMs: 30_000 })).reference;
+    } catch (refusal) {
+      // The member's reason counts only if it had a login to try. A cluster before 0.6.0 does not know the question.
+      if (await hasClusterLogin().catch(() => false)) throw refusal;
+      return throwAsFailure(error);
+    }
+  });
+  if (isLoggedIn && !(await hasClusterLogin().catch(() => true)))
+    shell.err(`${printable(`note: nodes do not get your login for ${image.host}; if the image is private: ${remedy}`)}\n`);
+  return reference;
 }
 
 /** The URL below which an image's parts are, as `manifests/DIGEST` and `blobs/DIGEST`. Only a registry on this computer is asked. */
-export const findRepository = (image: ImageReference): Promise<string> => withRegistry(image, (registry) => registry.locate());
+export const findRepository = (image: ImageReference): Promise<string> =>
+  withRegistry(image, ownLogins(image, {}), (registry) => registry.locate()).catch(throwAsFailure);
 
-/** The headers for a request below that URL. A token in them may last only minutes. Throws a Failure. */
+/** The headers for a request below that URL. A token in them may last only minutes. */
 export const authorizePull = (image: ImageReference, env: NodeJS.ProcessEnv): Promise<Readonly<Record<string, string>>> =>
-  withRegistry(image, (registry) => registry.headers(env));
-
-async function withRegistry<T>(
-  image: ImageReference,
-  use: (registry: Registry) => Promise<T>,
-  signal = new AbortController().signal,
-): Promise<T> {
-  const transport = makeHttpTransport(limits);
-  try {
-    return await use(new Registry(image, transport, signal));
-  } finally {
-    await transport.close();
-  }
-}
-
-class Registry {
-  readonly #image: ImageReference;
-  readonly #transport: Transport;
-  readonly #signal: AbortSignal;
-  readonly #manifest: URL;
-
-  constructor(image: ImageReference, transport: Transport, signal: AbortSignal) {
-    this.#image = image;
-    this.#transport = transport;
-    this.#signal = signal;
-    const host = image.host === dockerHub ? `registry-1.${dockerHub}` : image.host;
-    this.#manifest = new URL(`https://${host}/v2/${image.repository}/manifests/${image.digest ?? image.tag}`);
-  }
-
-  async locate(): Promise<string> {
-    if (isLoopback(this.#manifest)) await this.#sendFirst().catch(() => undefined);
-    return new URL("..", this.#manifest).href.slice(0, -1);
-  }
-
-  async headers(env: NodeJS.ProcessEnv): Promise<Readonly<Record<string, string>>> {
-    const first = await this.#sendFirst();
-    const authorization = first.status === 401 ? await this.#authorization(first, await findLogin(this.#image, env)) : undefined;
-    return { accept, ...(authorization !== undefined && { authorization }) };
-  }
-
-  /** By HEAD if the registry tells it that way: Docker Hub counts a GET of a manifest as a pull. */
-  async digest(env: NodeJS.ProcessEnv): Promise<string> {
-    const first = await this.#sendFirst();
-    let login: Login | null = null;
-    let authorization: string | undefined;
-    // The first 401 is answered with a login, and the request is sent again. Any other answer is returned as it is.
-    const retryWithLogin = async (method: Method, answer: HttpResponse): Promise<HttpResponse> => {
-      if (answer.status !== 401 || authorization !== undefined) return answer;
-      login = await findLogin(this.#image, env);
-      authorization = await this.#authorization(answer, login);
-      return this.#send(method, this.#manifest, authorization);
-    };
-    const { status, headers } = await retryWithLogin("HEAD", first);
-    const [type, told] = [headers["content-type"]?.split(";")[0] ?? "", headers["docker-content-digest"] ?? ""];
-    if (status === 200 && manifestTypes.includes(type) && /^sha256:[0-9a-f]{64}$/.test(told)) return told;
-    const answer = await retryWithLogin("GET", await this.#send("GET", this.#manifest, authorization));
-    if (answer.status !== 200) throw this.#refusal(answer.status, login);
-    if ((parseJson(answer) as { schemaVersion?: unknown } | null)?.schemaVersion !== 2)
-      throw this.#failure("the answer is not an image's manifest", "check that the host is a container registry");
-    return `sha256:${createHash("sha256").update(answer.body).digest("hex")}`;
-  }
-
-  /** Only a registry on this computer may be tried again without TLS. */
-  #sendFirst(): Promise<HttpResponse> {
-    return this.#send("HEAD", this.#manifest).catch((error: unknown) => {
-      if (!isLoopback(this.#manifest)) throw error;
-      this.#manifest.protocol = "http:";
-      return this.#send("HEAD", this.#manifest);
-    });
-  }
-
-  /** Answers a Basic challenge with the login, and a Bearer challenge with a token from the service that it names. */
-  async #authorization({ headers }: HttpResponse, login: Login | null): Promise<string | undefined> {
-    const basic = login === null ? undefined : `Basic ${login.basic}`;
-    const challenge = /(?:^|,)\s*Bearer\s(.*)/i.exec(headers["www-authenticate"] ?? "")?.[1];
-    if (challenge === undefined) return basic;
-    const parameter = (key: string) =>
-      new RegExp(`\\b${key}\\s*=\\s*(?:"([^"]*)"|([^,\\s]*))`, "i").exec(challenge)?.slice(1).join("") ?? "";
-    const url = this.#requireSecure(URL.parse(parameter("realm")));
-    if (parameter("service") !== "") url.searchParams.set("service", parameter("service"));
-    url.searchParams.set("scope", `repository:${this.#image.repository}:pull`);
-    const answer = await this.#send("GET", url, basic);
-    if (answer.status !== 200) throw this.#refusal(answer.status, login);
-    const body = parseJson(answer) as { token?: unknown; access_token?: unknown } | null;
-    const token = body?.token || body?.access_token;
-    if (typeof token === "string" && /^[!-~]+$/.test(token)) return `Bearer ${token}`;
-    throw this.#failure(`${url.host} gave no token`, `try again, ${byDigest}`);
-  }
-
-  /** Follows redirects. The authorization stays with its origin. */
-  async #send(method: Method, url: URL, authorization?: string, redirects = 0): Promise<HttpResponse> {
-    const headers = { accept, "user-agent": "aether", ...(authorization === undefined ? {} : { authorization }) };
-    const outcome = await this.#transport.send({ method, url, headers, body: null }, this.#signal);
-    if (outcome.kind !== "answered") {
-      const why = outcome.kind === "oversized" ? `sent more than ${outcome.bytesMax} bytes` : `does not answer (${outcome.code})`;
-      throw this.#failure(`${url.host} ${why}`, `check the host's name and certificate, ${byDigest}`);
-    }
-    const { response } = outcome;
-    const { location } = response.headers;
-    if (Math.floor(response.status / 100) !== 3 || location === undefined || redirects === redirectsMax) return response;
-    const next = this.#requireSecure(URL.parse(location, url.href));
-    return this.#send(method, next, next.origin === url.origin ? authorization : undefined, redirects + 1);
-  }
-
-  /** Refuses an address that the registry refers to unless it has TLS, or both it and the registry are on this computer. */
-  #requireSecure(url: URL | null): URL {
-    if (url?.protocol === "https:" || (url?.protocol === "http:" && isLoopback(url) && isLoopback(this.#manifest))) return url;
-    throw this.#failure("the registry refers to an address without TLS", `correct the registry's configuration, ${byDigest}`);
-  }
-
-  #refusal(status: number, login: Login | null): Failure {
-    if (status === 404) return this.#failure("the registry has no such image", "check the repository and the tag", exit.notFound);
-    if (status !== 401 && status !== 403) return this.#failure(`the registry answered ${status}`, `try again later, ${byDigest}`);
-    const why = login === null ? "it needs a login" : `the login from ${login.source} is refused`;
-    return this.#failure(`it does not exist, or ${why}`, `check the name, or run \`podman login ${this.#image.host}\``);
-  }
-
-  #failure(why: string, hint: string, code: Failure["code"] = exit.failed): Failure {
-    const { host, repository, tag } = this.#image;
-    return new Failure(code, `cannot find the digest of ${host}/${repository}:${tag}: ${why}`, hint);
-  }
-}
+  withRegistry(image, ownLogins(image, env), (registry) => registry.headers()).catch(throwAsFailure);

@@ -29,7 +29,8 @@ const historyColumns: readonly Column<SecretShown["history"][number]>[] = [
 ];
 
 /** A registry's login. Its host has a dot or a port, and may be written as in an image's name. */
-export const loginName = /^(?:tenants\/([^/]+)\/)?registries\/(?:https?:\/\/)?([\w-]+(?:\.[\w-]+)+(?::\d+)?|localhost(?:[:_]\d+)?|[\w-]+:\d+|\[[\da-f:]+\](?::\d+)?)\/?$/;
+export const loginName =
+  /^(?:tenants\/([^/]+)\/)?registries\/(?:https?:\/\/)?([\w-]+(?:\.[\w-]+)+(?::\d+)?|localhost(?:[:_]\d+)?|[\w-]+:\d+|\[[\da-f:]+\](?::\d+)?)\/?$/;
 
 /** The error does not quote the argument, which may be a secret's value typed in the wrong place. */
 export function parseSecretPath(call: Invocation): string {

@@ -55,7 +55,9 @@ export async function pinnedSpec(
   // Builds and uploads take longest, so a wrong name is found before them.
   const isSlow = ({ from }: Source): number => Number(from === "file" || from === "build");
   for (const source of sources.toSorted((a, b) => isSlow(a) - isSlow(b))) {
-    const use = isSlow(source) ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool] : [file.tenant];
+    const use = isSlow(source)
+      ? [uploads, source.key, file.build, file.command, file.init, file.unpack, file.pool]
+      : [file.tenant];
     Object.assign(pinned, { [source.key]: await remembered([source.from, source.text, use], () => pin(source)) });
   }
   const { limitsRollouts, ...plain } = toSpec(file, pinned);

@@ -5,7 +5,9 @@ export const openLabel = "allow-member-access";
 export const isOpenLabel = (labels: Readonly<Record<string, string>> | undefined): boolean => labels?.[openLabel] === "yes";
 
 /** Every container has these, so naming one again after `drop_capabilities = ["ALL"]` gains nothing. */
-export const usualCapabilities = "CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID".split(" ");
+export const usualCapabilities = "CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID".split(
+  " ",
+);
 export const isExtraCapability = (name: string): boolean => !usualCapabilities.includes(name);
 
 interface Reach {

@@ -17,7 +17,9 @@ export function needsIn(world: World, { template, tenant }: WorkloadSpec, worklo
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
     // An older agent would pull without the login, and share the image with all tenants.
-    ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined) ? ["level-6:a registry's login"] : []),
+    ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
+      ? ["level-6:a registry's login"]
+      : []),
     ...(network ? [`network:${network.interface ?? ""}:${network.vlan ?? ""}`] : []),
   ];
   return [

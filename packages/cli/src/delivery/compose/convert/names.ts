@@ -22,7 +22,9 @@ export function ownNamesOf({ services }: Project, key: string): readonly string[
 export function hostNamesOf(project: Project, key: string): readonly string[] {
   const links = [...project.services.values()].flatMap((other) => textsOf(child(other, "links")).map((link) => link.split(":")));
   const linked = links.flatMap(([other, alias]) => (other === key ? (alias ?? []) : []));
-  return [...new Set([...ownNamesOf(project, key), ...linked.filter((name) => !project.services.has(name) && name !== "localhost")])];
+  return [
+    ...new Set([...ownNamesOf(project, key), ...linked.filter((name) => !project.services.has(name) && name !== "localhost")]),
+  ];
 }
 
 /**
@@ -32,7 +34,9 @@ export function hostNamesOf(project: Project, key: string): readonly string[] {
 export function hostAliasesFor(project: Project, key: string, used: readonly string[], mentions: string): Record<string, string> {
   const links = textsOf(child(project.services.get(key), "links")).map((link) => link.split(":"));
   const pairs = [
-    ...used.flatMap((other) => hostNamesOf(project, other).flatMap((alias) => (mentionsHost(alias, mentions) ? [[other, alias]] : []))),
+    ...used.flatMap((other) =>
+      hostNamesOf(project, other).flatMap((alias) => (mentionsHost(alias, mentions) ? [[other, alias]] : [])),
+    ),
     ...links.filter(([other = ""]) => used.includes(other)),
   ].map(([other = "", alias = other]) => [alias, serviceName(project, other)] as const);
   return Object.fromEntries(pairs.filter(([alias, name]) => alias !== name));

@@ -118,7 +118,8 @@ export class NodeNames {
     for (const task of this.#hasAddresses ? supervisor().tasks : []) {
       const peers = this.directory.peersOf(task);
       const [given, text] = [this.#peersGiven.get(task.id), JSON.stringify(peers)];
-      if (peers.length === 0 || given === text || task.template.dns === false || launcher.locate(task).pid === undefined) continue;
+      if (peers.length === 0 || given === text || task.template.dns === false || launcher.locate(task).pid === undefined)
+        continue;
       try {
         const isSet = await setHosts?.({ ...task, hosts: (await this.#bindServices(task)).names });
         // A start meanwhile has made a new container, and noted what that got.
@@ -139,7 +140,9 @@ export class NodeNames {
   async #bindServices(task: Task) {
     const [peers, user] = [this.directory.peersOf(task), this.#withPeers(task)];
     const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(user) : {};
-    const further = peers.flatMap(({ service, names }) => names.flatMap((name) => (Object.hasOwn(hosts, name) ? [] : [[name, service] as const])));
+    const further = peers.flatMap(({ service, names }) =>
+      names.flatMap((name) => (Object.hasOwn(hosts, name) ? [] : [[name, service] as const])),
+    );
     return { serviceAddresses, names: hostNames(hosts, { ...Object.fromEntries(further), ...task.template.hostAliases }) };
   }
 

@@ -4,7 +4,9 @@ import { hasSecretFile, secretsIn } from "./secrets.ts";
 import type { SecretSources } from "./task-secrets.ts";
 
 export async function readRegistryLogin(sources: SecretSources, path: string): Promise<RegistryLogin | null> {
-  const text = hasSecretFile(sources.folder.path, { path }) ? secretsIn(sources.folder.path)(path) : await fetchText(sources, path);
+  const text = hasSecretFile(sources.folder.path, { path })
+    ? secretsIn(sources.folder.path)(path)
+    : await fetchText(sources, path);
   const login = text === null ? null : parseLogin(text);
   if (text !== null && login === null) throw new Error(malformedLoginText(path));
   return login;

@@ -72,7 +72,8 @@ function setLimits(cgroups: readonly string[], { cpuMillis, memoryBytes }: Limit
   return (["cpu", "memory"] as const).filter((limit) => !isEnforced[limit]);
 }
 
-const unifiedMount = (): string => (existsSync(join(cgroupMount, "cgroup.controllers")) ? cgroupMount : join(cgroupMount, "unified"));
+const unifiedMount = (): string =>
+  existsSync(join(cgroupMount, "cgroup.controllers")) ? cgroupMount : join(cgroupMount, "unified");
 
 export const lackOfUnified = (): string | null =>
   unifiedMount() === cgroupMount

@@ -172,7 +172,13 @@ export class Launcher {
   /** The task's cgroups, that of version 2 first, and the pid and start time of its program while that runs. */
   locate(task: Place): Whereabouts & { readonly pid: number | undefined; readonly start: number } {
     const [{ cgroups, shim, mark, daemonCgroup }, leader] = [readLaunch(task), leaderOf(task)];
-    return { cgroups, mark, daemonCgroup, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined, start: leader?.start ?? 0 };
+    return {
+      cgroups,
+      mark,
+      daemonCgroup,
+      pid: shim !== null && isAlive(leader) ? leader?.pid : undefined,
+      start: leader?.start ?? 0,
+    };
   }
 
   runs = (task: Place): boolean => runs(task, readLaunch(task));

@@ -50,7 +50,11 @@ export class Runtimes {
   async #get<T>(makers: Makers<T>, name: string): Promise<T> {
     const make = Object.hasOwn(makers, name) ? makers[name] : undefined;
     if (make === undefined) throw new Error(`this agent does not know ${name}; upgrade it`);
-    if (!this.#made.has(make)) this.#made.set(make, make(this.#dataDir, this.launcher, (path) => this.readLogin(path)));
+    if (!this.#made.has(make))
+      this.#made.set(
+        make,
+        make(this.#dataDir, this.launcher, (path) => this.readLogin(path)),
+      );
     return (await this.#made.get(make)) as T;
   }
 }

@@ -1,7 +1,7 @@
 /** Which engine runs this node's containers. Every agent loads this file, for its telemetry. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { ContainerEngine } from "@aether/core/internal/cluster/agent/telemetry";
+import type { ContainerEngine, Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { namesIn, textIn } from "../../../monitoring/telemetry/reading.ts";
 import { toolEnvironment } from "../tool.ts";
 import { pidFile } from "./podman.ts";
@@ -21,6 +21,11 @@ export function chooseEngine(dataDir: string): ContainerEngine | undefined {
   const choice = chosen.get(dataDir) ?? findEngine(dataDir);
   if (choice !== undefined) chosen.set(dataDir, choice);
   return choice;
+}
+
+export function engineTelemetry(dataDir: string): Pick<Telemetry, "containerEngine"> {
+  const containerEngine = chooseEngine(dataDir);
+  return containerEngine === undefined ? {} : { containerEngine };
 }
 
 function findEngine(dataDir: string): ContainerEngine | undefined {

@@ -12,7 +12,8 @@ const lineBytesMax = 60_000;
 
 const secretList = ({ folder }: Task): string => join(folder, "podman-secrets");
 
-export const isSecret = ({ template }: Task, name: string): boolean => template.environment[name]?.includes("${secrets:") === true;
+export const isSecret = ({ template }: Task, name: string): boolean =>
+  template.environment[name]?.includes("${secrets:") === true;
 export const hasSecretVariables = (task: Task): boolean =>
   Object.keys(task.template.environment).some((name) => isSecret(task, name));
 

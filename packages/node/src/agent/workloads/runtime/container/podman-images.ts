@@ -36,6 +36,10 @@ export const podmanImages: ImageStore = {
     const file = join(makeRunFolder(task), `login-${reference.slice(-12)}.json`);
     const auth = Buffer.from(`${login.username}:${login.password}`).toString("base64");
     await writeFile(file, JSON.stringify({ auths: { [host]: { auth } } }), { mode: 0o600 });
-    return pull([`--authfile=${file}`, ...words], task.folder, signal).finally(() => rm(file, { force: true }));
+    try {
+      return await pull([`--authfile=${file}`, ...words], task.folder, signal);
+    } finally {
+      await rm(file, { force: true });
+    }
   },
 };

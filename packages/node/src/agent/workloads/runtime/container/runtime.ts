@@ -56,7 +56,9 @@ export class ContainerRuntime implements Runtime {
   }
 
   async probe(): Promise<string | null> {
-    return chooseEngine(this.#dataDir) === undefined ? "podman is not installed, and Docker Engine does not run" : this.#engine.probe();
+    return chooseEngine(this.#dataDir) === undefined
+      ? "podman is not installed, and Docker Engine does not run"
+      : this.#engine.probe();
   }
 
   async loadImage(task: Task, signal: AbortSignal): Promise<void> {

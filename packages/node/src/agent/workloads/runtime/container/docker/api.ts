@@ -62,7 +62,9 @@ export const dockerCommand = (): readonly string[] => ["docker", `--host=unix://
 
 async function readMinor(): Promise<number> {
   const version = JSON.parse(await send("GET", "/version", {})) as Partial<Record<string, string>>;
-  const [newest = 0, oldest = 0] = [version["ApiVersion"], version["MinAPIVersion"]].map((text) => Number(text?.split(".")[1] ?? 0));
+  const [newest = 0, oldest = 0] = [version["ApiVersion"], version["MinAPIVersion"]].map((text) =>
+    Number(text?.split(".")[1] ?? 0),
+  );
   if (newest < oldestMinor) throw new DockerError(`Docker ${version["Version"]} is too old; install 20.10 or later`, 400);
   return Math.max(oldestMinor, oldest);
 }

@@ -34,16 +34,19 @@ export function rewriteArchive(file: string): { readonly tar: Readable; readonly
   const write = async (): Promise<void> => {
     await readArchive(file, async ({ path: name, type, bytes: size, target: linkname, content }) => {
       if (type !== "file") {
-        packer.entry(type === "folder" ? { name, type: "directory" } : { name, type: type === "link" ? "symlink" : "link", linkname });
+        packer.entry(
+          type === "folder" ? { name, type: "directory" } : { name, type: type === "link" ? "symlink" : "link", linkname },
+        );
         return;
       }
       const small = size <= documentBytesMax.file ? await buffer(await content()) : undefined;
       const document = small && room > 0 ? parseJson(small.toString()) : undefined;
       if (document !== undefined) {
- documents.set(name, document);
- room -= size;
- }
-      if (!replaced.has(name)) await pipeline(small ? [small] : await content(), packer.entry({ name, size }) as unknown as Writable);
+        documents.set(name, document);
+        room -= size;
+      }
+      if (!replaced.has(name))
+        await pipeline(small ? [small] : await content(), packer.entry({ name, size }) as unknown as Writable);
     });
     packer.entry({ name: "manifest.json" }, JSON.stringify([findImage(documents)]));
     packer.finalize();
@@ -63,7 +66,9 @@ function findImage(documents: ReadonlyMap<string, unknown>): { readonly Config: 
   const pathOf = ({ digest = "" }: Descriptor): string => `blobs/${digest.replace(":", "/")}`;
   let document = documents.get("index.json") as Document | undefined;
   for (let depth = 0; depth < nestingMax && document?.manifests !== undefined; depth++) {
-    const own = document.manifests.find(({ platform }) => platform === undefined || (platform.os === "linux" && platform.architecture === architecture));
+    const own = document.manifests.find(
+      ({ platform }) => platform === undefined || (platform.os === "linux" && platform.architecture === architecture),
+    );
     document = own && (documents.get(pathOf(own)) as Document | undefined);
   }
   if (document?.config === undefined) throw new Error(`it has no image for linux/${architecture}`);

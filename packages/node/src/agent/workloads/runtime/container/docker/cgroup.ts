@@ -19,7 +19,11 @@ function slicePath(dataDir: string, { id }: Task): string {
 }
 
 /** Resolves with its path, and with the value for Docker's `CgroupParent`. */
-export async function makeCgroup(dataDir: string, task: Task, driver: string): Promise<{ readonly path: string; readonly parent: string }> {
+export async function makeCgroup(
+  dataDir: string,
+  task: Task,
+  driver: string,
+): Promise<{ readonly path: string; readonly parent: string }> {
   const isSlice = driver === "systemd";
   const [path = ""] = isSlice ? [slicePath(dataDir, task)] : confine(dataDir, `${task.id}.container`, null).cgroups;
   if (isSlice) {
@@ -28,7 +32,8 @@ export async function makeCgroup(dataDir: string, task: Task, driver: string): P
     await systemctl("set-property", "--runtime", basename(dirname(path)), ...properties);
     await systemctl("start", basename(path));
   }
-  if (!existsSync(join(path, "cgroup.events"))) throw new Error("the agent cannot make a cgroup for the container; run it as root");
+  if (!existsSync(join(path, "cgroup.events")))
+    throw new Error("the agent cannot make a cgroup for the container; run it as root");
   unseal(path);
   return { path, parent: isSlice ? basename(path) : `/${relative(cgroupMount, path)}` };
 }

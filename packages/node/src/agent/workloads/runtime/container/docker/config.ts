@@ -113,6 +113,8 @@ function buildMounts({ template: { container = {}, resources } }: Task, binds: r
     ReadonlyRootfs: readOnlyRoot,
     Mounts: binds.map(({ source, path, isReadOnly }) => ({ Type: "bind", Source: source, Target: path, ReadOnly: isReadOnly })),
     // Docker's default is noexec.
-    Tmpfs: Object.fromEntries(inMemory.map(({ path, sizeBytes = resources.memoryBytes }) => [path, `exec,mode=1777,size=${sizeBytes}`])),
+    Tmpfs: Object.fromEntries(
+      inMemory.map(({ path, sizeBytes = resources.memoryBytes }) => [path, `exec,mode=1777,size=${sizeBytes}`]),
+    ),
   };
 }

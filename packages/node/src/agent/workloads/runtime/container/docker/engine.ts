@@ -38,7 +38,11 @@ interface Container {
 }
 
 /** Under each of these a container could not use the files and volumes that it is given. */
-const unsupportedModes = { rootless: "rootless Docker", userns: "Docker with userns-remap", selinux: "Docker with selinux-enabled" };
+const unsupportedModes = {
+  rootless: "rootless Docker",
+  userns: "Docker with userns-remap",
+  selinux: "Docker with selinux-enabled",
+};
 /** Docker always has keys that detach from a terminal, by default Ctrl-P and Ctrl-Q. Nobody types these. */
 const detachKeys = "ctrl-^,ctrl-\\,ctrl-^,ctrl-\\,ctrl-^";
 
@@ -113,7 +117,9 @@ export class DockerEngine implements Engine {
     if (!hasSecretVariables(task)) return [];
     const source = join(this.#launcher.runFolder(task), "docker-secrets");
     await rm(source, { force: true });
-    await writeFile(source, renderSecrets(task, inputs, [...(image.Env ?? []), ...listPlainVariables(task, inputs)]), { mode: 0o400 });
+    await writeFile(source, renderSecrets(task, inputs, [...(image.Env ?? []), ...listPlainVariables(task, inputs)]), {
+      mode: 0o400,
+    });
     return [{ source, path: secretsPath, isReadOnly: true, isPrivate: true, isGiven: true }];
   }
 

@@ -52,7 +52,8 @@ async function expectReadable(reference: string, login: RegistryLogin | null, si
     const headers = loginHeaders(origin, hostOf(origin) === hostOf(reference) ? login : null);
     if (await succeeds(docker("GET", `/distribution/${origin}/json`, { headers, signal }))) return;
   }
-  if (origins.length > 0) throw new Error("the registry from which this node has the image denies access to it, or does not answer");
+  if (origins.length > 0)
+    throw new Error("the registry from which this node has the image denies access to it, or does not answer");
 }
 
 /** Docker leaves Docker Hub out of a name. */

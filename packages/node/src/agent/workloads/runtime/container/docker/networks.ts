@@ -12,9 +12,10 @@ const asking = new Map<string | null, Promise<readonly string[]>>();
 /** Makes the network if it is missing. It asks each time, because `docker network prune` removes one that is idle. */
 export function readSubnets(tenant: string | null): Promise<readonly string[]> {
   const read = () => inspect<Network>(`/networks/${natName(tenant)}`);
-  const create = () => docker("POST", "/networks/create", { json: { Name: natName(tenant), Driver: "bridge", CheckDuplicate: true } });
+  const create = () =>
+    docker("POST", "/networks/create", { json: { Name: natName(tenant), Driver: "bridge", CheckDuplicate: true } });
   const ask = async (): Promise<readonly string[]> => {
-    const network = (await read().catch(ifStatus(404))) ?? (await create().catch(ifStatus(409)).then(read));
+    const network = (await read().catch(ifStatus(404))) ?? (await create().catch(ifStatus(409)).then(() => read()));
     return (network.IPAM.Config ?? []).map(({ Subnet }) => Subnet);
   };
   const answer = asking.get(tenant) ?? ask().finally(() => asking.delete(tenant));

@@ -10,8 +10,10 @@ export async function giveToUser(container: string, user: string, binds: readonl
   const [name, group = ""] = user.split(":");
   const account = name && !(isNumber(name) && group !== "") ? await findEntry(container, "/etc/passwd", name) : undefined;
   const uid = name === "" || isNumber(name) ? name || "0" : account?.[2];
-  const gid = group === "" ? (account?.[3] ?? "0") : isNumber(group) ? group : (await findEntry(container, "/etc/group", group))?.[2];
-  if (!isNumber(uid) || !isNumber(gid)) throw new Error(`the image does not know the user ${user}; name one that it has, or a number`);
+  const gid =
+    group === "" ? (account?.[3] ?? "0") : isNumber(group) ? group : (await findEntry(container, "/etc/group", group))?.[2];
+  if (!isNumber(uid) || !isNumber(gid))
+    throw new Error(`the image does not know the user ${user}; name one that it has, or a number`);
   // With `+` a number is never taken for the name of a user of the node.
   await runTool("chown", ["-hR", `+${uid}:+${gid}`, "--", ...sources]);
 }
@@ -21,6 +23,9 @@ const isNumber = (text: string | undefined): text is string => /^\d{1,10}$/.test
 /** By name or number. The answer is a tar of that one file, whose header ends with zero bytes. */
 async function findEntry(container: string, path: string, key: string): Promise<readonly string[] | undefined> {
   const tar = await docker("GET", `/containers/${container}/archive?path=${path}`).catch(ifStatus(404));
-  const entries = (tar ?? "").replaceAll("\0", "\n").split("\n").map((line) => line.split(":"));
+  const entries = (tar ?? "")
+    .replaceAll("\0", "\n")
+    .split("\n")
+    .map((line) => line.split(":"));
   return entries.find((fields) => fields.length >= 4 && fields[isNumber(key) ? 2 : 0] === key);
 }

@@ -23,7 +23,8 @@ const isShellName = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 export function renderSecrets(task: Task, { environment }: Inputs, plain: readonly string[]): string {
   const secrets = Object.entries(environment).filter(([name]) => isSecret(task, name));
   const exports = secrets.map(([name, value]) => {
-    if (!isShellName(name)) throw new Error(`under Docker a variable with a secret cannot be named ${name}; use letters, digits and _`);
+    if (!isShellName(name))
+      throw new Error(`under Docker a variable with a secret cannot be named ${name}; use letters, digits and _`);
     return `export ${name}=${quoted(value)}\n`;
   });
   const dropped = plain.filter((variable) => !isShellName(variable.split("=")[0] ?? ""));

@@ -1,0 +1,35 @@
+import { isLoopback } from "@aether/cloud/internal/http/endpoints";
+import { reject } from "@aether/core/internal/kernel/command";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { imageRoutes } from "@aether/core/internal/workloads/secret/image-routes";
+import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
+import { readPoint, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { handle, type Handler } from "../../cluster/server/handler.ts";
+import type { MemberSecrets } from "../secrets/service.ts";
+import { InputFault } from "../../base/process/input-fault.ts";
+import { parseImageName } from "./reference.ts";
+import { readLogin, resolveImage } from "./resolve.ts";
+
+const resolveMs = 20_000;
+const reasons = { usage: "invalid", notFound: "not_found", failed: "conflict" } as const;
+
+export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets: MemberSecrets }>[] = [
+  handle(imageRoutes.routes.resolve, async (d, { caller, query }) => {
+    const at = await readPoint(d, "linearizable");
+    if (typeof at !== "number") return at;
+    const tenant = tenantOf(caller) ?? query.tenant;
+    try {
+      const { host } = parseImageName(query.image);
+      if (tenantOf(caller) !== undefined && isLoopback(new URL(`https://${host}`)))
+        return reject("forbidden", "a member asks no registry on its own machine for a tenant", "name the image by its digest");
+      // Without this, whoever may read could send a member to any host.
+      const path = loginPath(host, tenant);
+      if ((await readLogin(d.secrets, path)) === null)
+        return reject("not_found", `the cluster has no login for ${host}`, `aether secret set ${path} -`);
+      return { reference: await resolveImage(d.secrets, query.image, tenant, AbortSignal.timeout(resolveMs)) };
+    } catch (error) {
+      if (!(error instanceof InputFault)) throw error;
+      return reject(reasons[error.kind], error.message, error.hint);
+    }
+  }),
+];
