@@ -417,6 +417,9 @@ export const clientRoutes = {
   rebalance: {
     plan: "GET /v1/rebalance",
   },
+  images: {
+    resolve: "GET /v1/images/digest",
+  },
   failureDomains: {
     list: "GET /v1/failure-domains",
   },
@@ -543,6 +546,7 @@ export interface DeclaredGroups {
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
+  images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;
   failureDomains: typeof import("../metal/machine/failure-domain-routes.ts").failureDomainRoutes;
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;

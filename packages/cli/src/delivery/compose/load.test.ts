@@ -71,6 +71,8 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
       capabilities: ["NET_ADMIN"],
       dropCapabilities: ["ALL"],
       readOnlyRoot: true,
+      requireVolumes: true,
+      peerGroup: "shop",
       sysctls: { "net.a.b": "1" },
       devices: [{ source: "/dev/a", path: "/dev/b", readOnly: true }],
       tmpfs: [
@@ -153,9 +155,9 @@ describe("services", () => {
   apart: { image: redis, networks: [other] }`,
       { Dockerfile: "FROM base\nEXPOSE 3000\n" },
     );
-    expect(templates["web"]).toMatchObject({ uses: ["db", "api", "built"], waitFor: ["db"], ports: [{ host: 8_080, to: 80 }] });
-    expect(templates["api"]).toMatchObject({ uses: ["web", "db", "built"], waitFor: [] });
-    expect(templates["db"]?.uses).toBeUndefined();
+    expect(templates["web"]).toMatchObject({ uses: ["db", "api"], waitFor: ["db"], ports: [{ host: 8_080, to: 80 }] });
+    expect([templates["api"]?.uses, templates["db"]?.uses]).toEqual([undefined, undefined]);
+    expect(Object.values(templates).map(({ container }) => container?.peerGroup)).toEqual(Array(5).fill("shop"));
     expect(["db", "api", "built"].map((name) => templates[name]?.ports.map(({ to }) => to))).toEqual([[5_432], [9_000], [3_000]]);
   });
 
@@ -164,7 +166,16 @@ describe("services", () => {
   my_db: { image: mysql }
   search: { image: search, container_name: es, x-aether: { name: shop-search } }`);
     expect(templates["web"]?.uses).toEqual(["my-db", "shop-search"]);
-    expect(templates["web"]?.hostAliases).toEqual({ my_db: "my-db", sql: "my-db", search: "shop-search", es: "shop-search" });
+    expect(templates["web"]?.hostAliases).toEqual({ sql: "my-db", es: "shop-search" });
+    expect(["my-db", "shop-search"].map((name) => templates[name]?.container?.peerNames)).toEqual([["my_db"], ["search", "es"]]);
+  });
+
+  it("stay as they are when another joins them, or gets a further name", () => {
+    const before = importing(`${web("expose: [80]\ndepends_on: [db]")}  db: { image: postgres }`).templates;
+    const after = importing(`${web("expose: [80]\ndepends_on: [db]")}  db: { image: postgres }
+  cache: { image: redis, container_name: memo, links: ["db:sql"] }`).templates;
+    expect([after["web"], after["db"]]).toEqual([before["web"], before["db"]]);
+    expect(after["cache"]?.container).toEqual({ peerGroup: "shop", peerNames: ["memo"] });
   });
 
   it("get port 80 from the entrances, and no fixed port in place of one on loopback", () => {
@@ -184,7 +195,7 @@ describe("services", () => {
   migrate: { image: web, depends_on: [db], restart: "no" }
   db: { image: mysql }`);
     expect(blueprint.jobs?.map(({ name, before }) => `${name} ${before?.join()}`)).toEqual(["migrate web", "seed web"]);
-    expect(["web", "migrate", "db"].map((name) => templates[name]?.uses)).toEqual([["db"], ["db"], undefined]);
+    expect(["web", "migrate", "db"].map((name) => templates[name]?.uses)).toEqual([undefined, ["db"], undefined]);
   });
 });
 
@@ -234,7 +245,7 @@ describe("a bind", () => {
       web("volumes: [./gcp.json:/k:ro, ./a/prod.env:/e:ro, ./settings:/app/.env:ro]"),
       files,
     );
-    expect([templates["web"]?.container, secrets.length]).toEqual([undefined, 3]);
+    expect([templates["web"]?.container?.assets, secrets.length]).toEqual([undefined, 3]);
     expect(() => importing(web("volumes: [./a:/a:ro]\nenv_file: a/prod.env"), files)).toThrow(
       "the values of ./a/prod.env would be",
     );
@@ -250,7 +261,7 @@ describe("a bind", () => {
 
   it("for live editing is left out", () => {
     const { templates, told } = importing("  web: { build: ., volumes: [.:/app, /app/node_modules] }");
-    expect([templates["web"]?.container, templates["web"]?.volumes]).toEqual([undefined, []]);
+    expect([templates["web"]?.container?.assets, templates["web"]?.volumes]).toEqual([undefined, []]);
     expect(told).toContain("2: the bind at /app is left out: it is for live editing");
   });
 
