@@ -1,0 +1,158 @@
+/**
+ * Verifies what a sink has got, with nothing but a CA's certificate. Lines may come in any order and more than once. A checkpoint that a
+ * member has signed proves every entry before it, back to the nearest gap.
+ */
+import { hash, X509Certificate } from "node:crypto";
+import { CheckpointRecorded } from "@aether/core/internal/cluster/cluster/events";
+import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { isCount, isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { isRefusal, readIdentity } from "@aether/node/internal/base/pki/certificate-identity";
+import { verify } from "@aether/node/internal/base/pki/signing";
+import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
+import { headOf, payloadOf, recordStart } from "@aether/node/internal/sites/audit-sink/record";
+import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
+
+/** Entries of one cluster without a gap. A recovered cluster has a new id, so it begins a new run. */
+export interface Run {
+  readonly cluster: string;
+  readonly from: number;
+  readonly to: number;
+  readonly chain: string;
+  readonly checkpoints: number;
+  /** Entries after this one are unbroken, but anybody could have written them. Null: no checkpoint of this CA lies in the run. */
+  readonly signedUpTo: number | null;
+}
+
+export interface CopyVerdict {
+  readonly verified: boolean;
+  readonly runs: readonly Run[];
+  readonly faults: readonly string[];
+  /** Lines that begin like a record and are none, such as one that a crash has cut off. What they held must be elsewhere in the copy. */
+  readonly damagedLines: number;
+}
+
+interface Link {
+  readonly before: string;
+  readonly after: string;
+  /** A digest of the fields that its parts repeat. */
+  readonly head: string;
+  /** The checkpoint that it holds. `foreign`: of another CA, such as the one before a rotation. */
+  readonly signs?: { readonly upTo: number; readonly chain: string } | "foreign";
+}
+
+const faultsMax = 20;
+/** About a gigabyte of memory. */
+export const entriesMax = 3_000_000;
+const partsMax = 400;
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+const isDigest = (value: unknown): value is string => typeof value === "string" && /^[0-9a-f]{64}$/.test(value);
+
+export class CopyProof {
+  /** How many entries it holds, complete or not. */
+  size = 0;
+  readonly #ca: string;
+  readonly #range: { readonly from: number; readonly to: number };
+  readonly #clusters = new Map<string, Map<number, Link>>();
+  /** Entries that lack a part so far, by the digest of their head. */
+  readonly #open = new Map<string, { readonly cluster: string; readonly index: number; readonly parts: Map<number, string> }>();
+  readonly #faults = new Set<string>();
+  #damagedLines = 0;
+
+  constructor(caPem: string, range = { from: 0, to: Infinity }) {
+    [this.#ca, this.#range] = [caPem, range];
+  }
+
+  /** A line of another program is ignored. */
+  add(line: string): void {
+    const start = line.indexOf(recordStart);
+    if (start < 0) return;
+    const record = parseJson(line.slice(start));
+    const { part, data, ...head } = isRecord(record) ? record : {};
+    const { cluster, index, term, kind, before, parts } = head;
+    const isWhole = isCount(index) && isCount(term) && isCount(kind) && kind < 256 && isDigest(before) && typeof data === "string";
+    const isPart = isCount(part) && isCount(parts) && part >= 1 && part <= parts && parts <= partsMax;
+    if (!isWhole || !isPart || typeof cluster !== "string" || !/^[0-9a-f]{32}$/.test(cluster)) return void this.#damagedLines++;
+    if (index < this.#range.from || index > this.#range.to) return;
+    const key = hash("sha256", canonicalJson(head), "base64");
+    const open = this.#open.get(key) ?? { cluster, index, parts: new Map<number, string>() };
+    if ((open.parts.get(part) ?? data) !== data) this.#fault(`entry ${index} is in the copy in two different forms`);
+    this.#open.set(key, open);
+    if (open.parts.set(part, data).size < parts) return;
+    this.#open.delete(key);
+    const bytes = Buffer.concat(Array.from({ length: parts }, (_, at) => Buffer.from(open.parts.get(at + 1) ?? "", "base64")));
+    this.#addEntry(cluster, before, { index, term, kind, data: bytes }, key);
+  }
+
+  result(): CopyVerdict {
+    // The rest of an entry that was sent twice is harmless. Any other is a text for people that no digest covers.
+    for (const [key, { cluster, index }] of this.#open)
+      if (this.#clusters.get(cluster)?.get(index)?.head !== key) this.#fault(`entry ${index} lacks a part, or a part was altered`);
+    const runs = [...this.#clusters].flatMap(([cluster, links]) => this.#runsOf(cluster, links));
+    return { verified: runs.length > 0 && this.#faults.size === 0, runs, faults: [...this.#faults], damagedLines: this.#damagedLines };
+  }
+
+  #fault(text: string): void {
+    if (this.#faults.size < faultsMax) this.#faults.add(text);
+  }
+
+  #addEntry(cluster: string, before: string, entry: Parameters<typeof payloadOf>[0], head: string): void {
+    const { index, term, kind, data } = entry;
+    const after = hex(chainNext(Buffer.from(before, "hex"), index, term, kind, data));
+    const links = this.#clusters.get(cluster) ?? new Map<number, Link>();
+    const known = links.get(index);
+    if (known !== undefined)
+      return known.after === after && known.head === head ? undefined : this.#fault(`entry ${index} is in the copy in two different forms`);
+    this.#clusters.set(cluster, links.set(index, { before, after, head }));
+    this.size += 1;
+    try {
+      const payload = payloadOf(entry);
+      if (hash("sha256", canonicalJson(headOf(cluster, before, entry, payload)), "base64") !== head)
+        this.#fault(`the readable fields of entry ${index} are not those of its data`);
+      const event = payload?.events.find(({ type }) => type === CheckpointRecorded.type);
+      const signs = event && this.#checkSignature(index, CheckpointRecorded.parse(event) as typeof CheckpointRecorded.Type);
+      if (signs !== undefined) links.set(index, { before, after, head, signs });
+    } catch {
+      this.#fault(`the data of entry ${index} cannot be read`);
+    }
+  }
+
+  #checkSignature(index: number, checkpoint: typeof CheckpointRecorded.Type): Link["signs"] {
+    // The statement names the signer's cluster, which before a recovery was another than the sender's.
+    const signer = readIdentity(new X509Certificate(checkpoint.certificate), null, () => false, null);
+    const statement = checkpointStatement({ ...checkpoint, clusterId: isRefusal(signer) ? "" : signer.clusterId });
+    const verdict = verify(checkpoint.certificate, this.#ca, statement, checkpoint.signature);
+    if (verdict.ok) return { upTo: checkpoint.upTo, chain: checkpoint.chain };
+    if (verdict.why === "foreignCa") return "foreign";
+    this.#fault(`the checkpoint in entry ${index} is not a member's: ${verdict.detail}`);
+    return undefined;
+  }
+
+  #runsOf(cluster: string, links: ReadonlyMap<number, Link>): readonly Run[] {
+    const runs: Run[] = [];
+    for (const from of [...links.keys()].filter((index) => !links.has(index - 1)).toSorted((a, b) => a - b)) {
+      const previous = runs.at(-1);
+      if (previous !== undefined) this.#fault(`entries ${previous.to + 1} to ${from - 1} are missing`);
+      runs.push(this.#runFrom(cluster, links, from));
+    }
+    return runs;
+  }
+
+  #runFrom(cluster: string, links: ReadonlyMap<number, Link>, from: number): Run {
+    let [index, chain, checkpoints, foreign] = [from, from === 1 ? hex(chainGenesis) : links.get(from)?.before, 0, 0];
+    let signedUpTo: number | null = null;
+    for (let link = links.get(index); link !== undefined; link = links.get(++index)) {
+      if (link.before !== chain) this.#fault(`the chain breaks between entries ${index - 1} and ${index}: one of them was altered`);
+      chain = link.after;
+      if (link.signs === "foreign") foreign = index;
+      // A checkpoint for an entry before the run has nothing to be compared with.
+      if (typeof link.signs !== "object" || link.signs.upTo < from) continue;
+      const { upTo } = link.signs;
+      if (upTo < index && links.get(upTo)?.after === link.signs.chain) [signedUpTo, checkpoints] = [upTo, checkpoints + 1];
+      else this.#fault(`the entries up to ${upTo} are not those that a member signed in entry ${index}`);
+    }
+    if (foreign > (signedUpTo ?? 0))
+      this.#fault(`the checkpoint in entry ${foreign} is of another CA; after a rotation of the secret, give the newest CA`);
+    else if (signedUpTo === null) this.#fault(`no checkpoint covers entries ${from} to ${index - 1}; one follows a change within a minute`);
+    return { cluster, from, to: index - 1, chain: chain ?? "", checkpoints, signedUpTo };
+  }
+}

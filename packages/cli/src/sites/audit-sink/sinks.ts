@@ -1,0 +1,107 @@
+/** `aether cluster audit sink …`. */
+import { SinkName } from "@aether/core/internal/sites/audit-sink/commands";
+import { SinkFolder, SinkSpec, SinkUrl, SyslogAddress, type SinkTarget } from "@aether/core/internal/sites/audit-sink/events";
+import type { SinkAnswer } from "@aether/core/internal/sites/audit-sink/routes";
+import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import { readCertificates } from "../../base/pki/device-trust.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { parseHeader } from "../../monitoring/otlp/run.ts";
+import { checked } from "../../workloads/tenancy/change.ts";
+
+const help = "see: aether cluster audit sink set --help";
+const watch = "the leader keeps trying; see: aether cluster audit sink list";
+
+const command =
+  (run: (api: Api, call: Invocation, shell: Shell) => Promise<readonly [json: object, text: string]>): Run =>
+  async (call, shell) => {
+    printResult(call, shell, ...(await withFeature("audit sinks", call, shell, ({ api }) => run(api, call, shell), 6)));
+    return exit.done;
+  };
+
+export const set = command(async (api, call, shell) => {
+  const name = checked(call, "the name", SinkName, call.arg("name"));
+  const maxLagMs = checked(call, "--max-lag, in milliseconds", SinkSpec.fields.maxLagMs, call.duration("max-lag") ?? 300_000);
+  const body = { target: parseTarget(call), maxLagMs, gate: call.switched("gate") };
+  const { index } = await clientOf(api).auditSinks.set(once({ params: { name }, body }));
+  if (call.switched("detach")) return [{ index }, `the sink ${name} is saved`];
+  const progress = follow(shell);
+  const waiting = { what: `the sink ${name} has the log`, withinMs: call.duration("timeout") ?? 120_000, hint: watch };
+  const sink = await waitFor<SinkAnswer>({ ...waiting, say: (text) => progress.say(text) }, async () => {
+    const found = (await clientOf(api).auditSinks.list()).sinks.find((one) => one.name === name);
+    if (found === undefined) throw new Failure(exit.notFound, `the sink ${name} was removed meanwhile`, help);
+    if (found.fault !== null) throw new Failure(exit.failed, `the sink ${name} is saved, but fails: ${printable(found.fault)}`, watch);
+    return found.state === "current" ? { ready: found } : { waiting: `sent up to entry ${found.cursor} of ${index}` };
+  }).finally(() => progress.end());
+  return [{ index, sink }, `the sink ${name} has the log up to entry ${sink.cursor}`];
+});
+
+export const list = command(async (api, _call, shell) => {
+  const answer = await clientOf(api).auditSinks.list();
+  const table = renderTable(columns, answer.sinks, false, shell.columns).trimEnd();
+  return [answer, answer.sinks.length === 0 ? `there are no audit sinks; ${help}` : table];
+});
+
+export const remove = command(async (api, call, shell) => {
+  const name = checked(call, "the name", SinkName, call.arg("name"));
+  await confirm(call, shell, `Send no more of the audit chain to ${name}?`);
+  const { index } = await clientOf(api).auditSinks.remove(once({ params: { name } }));
+  return [{ index }, `the sink ${name} is removed`];
+});
+
+const targetText = (target: SinkTarget): string =>
+  target.type === "file" ? target.folder : target.type === "syslog" ? `tls://${target.address}` : target.url;
+
+const noteText = ({ behindSince, fault, gap }: SinkAnswer): string =>
+  [
+    behindSince === null ? [] : `behind since ${momentText(behindSince)} UTC`,
+    fault ?? [],
+    gap === null ? [] : `missed entries ${gap.from} to ${gap.to}`,
+  ]
+    .flat()
+    .join("; ");
+
+const columns: readonly Column<SinkAnswer>[] = [
+  { title: "NAME", cell: ({ name }) => name },
+  { title: "TARGET", cell: ({ target }) => printable(targetText(target)) },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "CURSOR", cell: ({ cursor }) => String(cursor), right: true },
+  { title: "MAX LAG", cell: ({ maxLagMs }) => humanDuration(maxLagMs), spare: 1 },
+  { title: "GATE", cell: ({ gate, state }) => (gate ? (state === "lagging" ? "closed" : "open") : "-") },
+  { title: "NOTE", cell: (sink) => printable(noteText(sink)), long: "wrap" },
+];
+
+/** No message repeats the target: it may hold a password. */
+function parseTarget(call: Invocation): SinkTarget {
+  const [given, caFile] = [call.arg("target"), call.text("ca")];
+  const url = URL.parse(given);
+  const type = given.startsWith("/") ? "file" : url?.protocol === "tls:" ? "syslog" : url?.protocol === "https:" ? "https" : null;
+  if (type === null) throw usage("the target must be an absolute folder, tls://HOST[:PORT] for syslog, or https://HOST/PATH", help);
+  const [headers, clientCertificate] = [call.texts("header"), call.switched("client-certificate")];
+  if (headers.length > 0 && type !== "https") throw usage("--header is only for HTTPS", help);
+  if (clientCertificate && type !== "syslog") throw usage("--client-certificate is only for syslog", help);
+  if (caFile !== undefined && type === "file") throw usage("--ca is only for syslog and HTTPS", help);
+  if (type === "file" || url === null) return { type: "file", folder: checked(call, "the folder", SinkFolder, given) };
+  if (url.username + url.password + url.search !== "") throw usage("the target must hold no user, password or query", help);
+  const ca = caFile === undefined ? undefined : readCertificates(caFile, process.cwd());
+  if (typeof ca === "object") throw usage(`--ca: ${ca.fault}`, help);
+  const trust = ca === undefined ? {} : { ca };
+  if (type === "syslog")
+    return { type, address: checked(call, "the target", SyslogAddress, `${url.hostname}:${url.port || 6514}`), clientCertificate, ...trust };
+  return {
+    type,
+    url: checked(call, "the target", SinkUrl, url.origin + url.pathname),
+    headers: checked(call, "--header", Collector.fields.headers, headers.map(parseHeader)),
+    ...trust,
+  };
+}

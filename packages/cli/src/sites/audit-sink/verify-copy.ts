@@ -1,0 +1,77 @@
+/** `aether cluster audit verify FILE…`: it needs no context, and asks no member. */
+import { createReadStream } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline, type Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { readCertificates } from "../../base/pki/device-trust.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { CopyProof, entriesMax, type Run as ChainRun } from "./copy-proof.ts";
+
+/** Far more than a record and a syslog server's prefix. */
+const lineCharsMax = 64 * 1024;
+
+export const run: Run = async (call, shell) => {
+  const caFile = call.text("ca");
+  const example = "aether cluster audit verify /mnt/audit --ca ca.pem";
+  if (caFile === undefined) throw usage("a copy is verified against the cluster's CA, and --ca is missing", example);
+  if (call.text("member") !== undefined) throw usage("--member is for the cluster's own log, not for files", example);
+  const ca = readCertificates(caFile, process.cwd());
+  if (typeof ca === "object") throw usage(`--ca: ${ca.fault}`, example);
+  const proof = new CopyProof(ca, { from: call.integer("from-index") ?? 0, to: call.integer("to-index") ?? Infinity });
+  const progress = follow(shell);
+  try {
+    for (const given of call.texts("file")) await addPath(proof, given, (text) => progress.say(printable(text)));
+  } finally {
+    progress.end();
+  }
+  const result = proof.result();
+  if (call.output === "json") shell.out(`${JSON.stringify(result)}\n`);
+  if (result.runs.length === 0 && result.faults.length === 0)
+    throw new Failure(exit.failed, "the files hold no audit records", "they must be UTF-8 or .gz, with each record's JSON as it was sent");
+  if (!result.verified)
+    throw new Failure(
+      exit.failed,
+      `the copy is NOT proven: ${printable(result.faults.join("; "))}`,
+      "give the files of all members, also rotated ones; --from-index and --to-index verify a part",
+    );
+  if (call.output !== "json") shell.out(result.runs.map(runText).join(""));
+  if (result.damagedLines > 0) shell.err(`note: ${counted(result.damagedLines, "damaged line")} left out\n`);
+  return exit.done;
+};
+
+const runText = ({ cluster, from, to, checkpoints, signedUpTo }: ChainRun): string =>
+  `entries ${from} to ${to} of cluster ${cluster} are unbroken; signed by members up to ${signedUpTo} (${counted(checkpoints, "checkpoint")})\n`;
+
+async function addPath(proof: CopyProof, path: string, report: (text: string) => void): Promise<void> {
+  try {
+    const inside = (await stat(path)).isDirectory() ? await readdir(path, { withFileTypes: true }) : null;
+    for (const file of inside?.flatMap((one) => (one.isFile() ? join(path, one.name) : [])).toSorted() ?? [path]) {
+      const raw = createReadStream(file);
+      await addLines(proof, /\.gz$/i.test(file) ? pipeline(raw, createGunzip(), () => undefined) : raw, () =>
+        report(`${file}: ${proof.size} entries`),
+      );
+    }
+  } catch (error) {
+    if (error instanceof Failure) throw error;
+    throw usage(`cannot read ${printable(path)}: ${printable(errorText(error))}`, "name the files or the folder that a sink has written");
+  }
+}
+
+async function addLines(proof: CopyProof, stream: Readable, report: () => void): Promise<void> {
+  let rest = "";
+  for await (const chunk of stream.setEncoding("utf8")) {
+    const lines = (rest + (chunk as string)).split("\n");
+    rest = (lines.pop() ?? "").slice(-lineCharsMax);
+    for (const line of lines) proof.add(line);
+    if (proof.size > entriesMax)
+      throw usage(`the copy has more than ${entriesMax} entries`, "verify it in parts that overlap, with --from-index and --to-index");
+    report();
+  }
+  proof.add(rest);
+}

@@ -1,0 +1,50 @@
+/** Sinks that get a copy of the audit chain. */
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { between, Index, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { Collector } from "../../monitoring/metrics-export/events.ts";
+
+const host = String.raw`(?:[A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,45}\])`;
+const { ca, headers } = Collector.fields;
+
+export const SinkFolder = matching(/^\/[^\p{Cc}]{0,512}$/u, "an absolute path");
+export const SyslogAddress = matching(new RegExp(`^${host}:\\d{1,5}$`), "HOST:PORT");
+export const SinkUrl = matching(new RegExp(`^https://${host}(?::\\d{1,5})?/[\\w./~%-]{0,256}$`), "https://HOST[:PORT]/PATH");
+
+export const SinkTarget = Schema.Union([
+  Schema.Struct({ type: Schema.Literal("file"), folder: SinkFolder }),
+  /** `clientCertificate`: the leader shows its member's certificate. */
+  Schema.Struct({ type: Schema.Literal("syslog"), address: SyslogAddress, ca, clientCertificate: Schema.Boolean }),
+  Schema.Struct({ type: Schema.Literal("https"), url: SinkUrl, ca, headers }),
+]);
+export type SinkTarget = typeof SinkTarget.Type;
+
+export const SinkSpec = Schema.Struct({
+  target: SinkTarget,
+  /** It lags when an entry has waited for it this long. */
+  maxLagMs: between(5_000, 86_400_000),
+  /** While it lags, risky operations wait. */
+  gate: Schema.Boolean,
+});
+export type SinkSpec = typeof SinkSpec.Type;
+
+export const faultCharsMax = 200;
+
+export const progress = {
+  /** The sink has every entry up to this index. */
+  cursor: Index,
+  /** The time of the oldest entry that it lacks. Null while it keeps up. */
+  behindSince: Schema.NullOr(Timestamp),
+  fault: Schema.NullOr(text(faultCharsMax)),
+};
+
+const first = { v: 1, level: 6 } as const;
+
+export const AuditSinkSet = defineEvent({ ...first, type: "AuditSinkSet", fields: { spec: SinkSpec } });
+export const AuditSinkRemoved = defineEvent({ ...first, type: "AuditSinkRemoved", fields: {} });
+export const AuditSinkReported = defineEvent({ ...first, type: "AuditSinkReported", fields: progress });
+/** These entries were compacted before the sink had them. */
+export const AuditSinkSkipped = defineEvent({ ...first, type: "AuditSinkSkipped", fields: { from: Index, to: Index } });
+
+export const sinkEvents = [AuditSinkSet, AuditSinkRemoved, AuditSinkReported, AuditSinkSkipped];
+export type SinkEvent = EventOf<(typeof sinkEvents)[number]>;

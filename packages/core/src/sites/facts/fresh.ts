@@ -1,0 +1,28 @@
+/**
+ * A node's facts as far as they can be relied on (docs/internals/sites/facts.md). The agent replaces a reading that is 30 s old by
+ * `unknown`, and its heartbeats prove that it still can. So the rows alone say whether facts are fresh, and readings need not be events.
+ */
+import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { NodeFactsReported, type Facts } from "./events.ts";
+import { nodeFacts } from "./state.ts";
+
+export const unknownFacts = (unknown: string): Facts => ({ bonds: { unknown }, drbd: { unknown }, tools: { unknown } });
+
+/** For a gate, `unknown` means closed. A kind of operation that reads this watches "node-facts". */
+export function factsOf(world: World, node: string): Facts {
+  const agent = world.get(agents, node)?.row;
+  if (agent === undefined || agentLifecycle(agent) !== "active") return unknownFacts("it has no agent");
+  if (agent.report === null) return unknownFacts("its agent has never reported");
+  if (agent.contact !== "reachable") return unknownFacts(`its agent is ${agent.contact}`);
+  if (agent.report.state.level < NodeFactsReported.level) return unknownFacts("its agent is older than release 0.6.0");
+  // Below feature level 6 an agent leaves the field out, so that its silence is not taken for "none".
+  if (agent.report.state.hasFacts === undefined) return unknownFacts("its agent has not said whether it has any");
+  if (!agent.report.state.hasFacts) return { bonds: [], drbd: [], tools: [] };
+  const report = world.get(nodeFacts, node)?.row.report;
+  const isCurrent = report?.contact === agent.contactIndex && report.stamp.boot === agent.report.stamp.boot;
+  return isCurrent ? report.facts : unknownFacts("its agent has yet to report them");
+}
+
+export const bondsOf = (world: World, node: string): Facts["bonds"] => factsOf(world, node).bonds;
+export const drbdOf = (world: World, node: string): Facts["drbd"] => factsOf(world, node).drbd;

@@ -1,0 +1,44 @@
+/** An entry of the log as lines of JSON. The format is public: docs/guides/sites/audit-sinks.md. */
+import type { EntryPayload } from "@aether/core/internal/kernel/event";
+import { decodeEntry } from "@aether/store/internal/events/entry-codec";
+
+export interface RawEntry {
+  readonly index: number;
+  readonly term: number;
+  readonly kind: number;
+  readonly data: Uint8Array;
+}
+
+/** Each line begins so, which finds it behind whatever a syslog server has put in front. */
+export const recordStart = '{"aetherAudit":1,';
+
+/** Syslog servers should take messages of 8,192 bytes (RFC 5425, 4.3.1). With these limits a line and its header stay below that. */
+const partBytes = 3_000;
+const eventsMax = 8;
+const textCharsMax = 160;
+
+/** Null for the entries that are internal to Raft. */
+export const payloadOf = ({ kind, data }: RawEntry): EntryPayload | null => (kind === 0 && data.length > 0 ? decodeEntry(data) : null);
+
+const plain = (text: string): string => text.slice(0, textCharsMax).replaceAll(/[^ -~]/g, "?");
+
+/** What all parts of an entry repeat. The fields after `before` are for people and searches; a verifier derives them again. */
+export function headOf(cluster: string, before: string, entry: RawEntry, payload: EntryPayload | null): object {
+  const { index, term, kind, data } = entry;
+  const summary = payload && {
+    at: new Date(payload.at).toISOString(),
+    actor: plain(`${payload.actor.role}:${payload.actor.name}`),
+    cause: plain(payload.cause),
+    events: payload.events.slice(0, eventsMax).map(({ type, id }) => plain(`${type} ${id}`)),
+    eventCount: payload.events.length,
+  };
+  return { aetherAudit: 1, cluster, index, term, kind, before, ...summary, parts: Math.max(1, Math.ceil(data.length / partBytes)) };
+}
+
+/** `before`: the chain's digest before the entry, in hex. The lines are ASCII. */
+export function formatRecords(cluster: string, before: string, entry: RawEntry, payload = payloadOf(entry)): readonly string[] {
+  const [head, data] = [headOf(cluster, before, entry, payload), Buffer.from(entry.data)];
+  return Array.from({ length: Math.max(1, Math.ceil(data.length / partBytes)) }, (_, at) =>
+    JSON.stringify({ ...head, part: at + 1, data: data.toString("base64", at * partBytes, (at + 1) * partBytes) }),
+  );
+}

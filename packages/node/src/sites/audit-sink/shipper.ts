@@ -1,0 +1,167 @@
+/** The leader sends the log to each sink, and records how far it has got (docs/internals/sites/audit-sinks.md). */
+import { CheckpointRecorded } from "@aether/core/internal/cluster/cluster/events";
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { ReportAuditSink, SkipAuditEntries } from "@aether/core/internal/sites/audit-sink/commands";
+import { AuditSinkReported, faultCharsMax, type SinkTarget } from "@aether/core/internal/sites/audit-sink/events";
+import { auditSinks, type SinkRow } from "@aether/core/internal/sites/audit-sink/state";
+import { chainNext } from "@aether/store/internal/events/audit-chain";
+import type { AuditRange, EventStore } from "@aether/store/internal/types";
+import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
+import { formatRecords, payloadOf } from "./record.ts";
+
+export interface ShipperParts {
+  readonly clusterId: string;
+  readonly store: Pick<EventStore, "applied" | "auditRange"> & { stats(): { readonly historyFirst: number } };
+  /** Cluster time. */
+  readonly now: () => number;
+  readonly send: (target: SinkTarget, lines: readonly string[], stopped: AbortSignal) => Promise<void>;
+}
+
+const passMs = 250;
+const batch = { entries: 1_000, chars: 512 * 1024 };
+/** The least time between two records of a cursor. */
+const cursorMs = 5_000;
+/** How long an entry may wait before the sink counts as behind. Routine entries may wait for longer than two attempts take. */
+const graceMs = { change: 5_000, routine: 150_000 };
+const faultAgainMs = 600_000;
+
+/**
+ * A cursor's entry makes a checkpoint due, and both must be sent. If that moved the cursor again, an idle cluster would write for ever.
+ * So these are sent like all entries, but are no reason to record the cursor.
+ */
+const routine = new Set<string>([AuditSinkReported.type, CheckpointRecorded.type]);
+
+export const auditShipper = (parts: ShipperParts): NodeController => ({
+  name: "audit-sinks",
+  watches: "log",
+  gapMs: passMs,
+  start: (context) => {
+    const shipments = new Map<string, Shipment>();
+    return {
+      reconcile: () => {
+        for (const [name, shipment] of shipments) {
+          if (context.world.get(auditSinks, name)?.row.revision === shipment.revision) continue;
+          shipment.stop();
+          shipments.delete(name);
+        }
+        return [...context.world.all(auditSinks)].flatMap(({ id, row }) => {
+          const shipment = shipments.get(id) ?? new Shipment(parts, context, id, row);
+          shipments.set(id, shipment);
+          return shipment.pass(row);
+        });
+      },
+      stop: () => shipments.forEach((shipment) => shipment.stop()),
+    };
+  },
+});
+
+/** One sink with one target, during one leadership. No pass waits for it, so a sink that hangs holds up neither others nor its own report. */
+class Shipment {
+  readonly revision: number;
+  readonly #p: ShipperParts;
+  readonly #context: ControllerContext;
+  readonly #name: string;
+  readonly #stopped = new AbortController();
+  /** The last entry that the sink has taken, and the last of them that was no routine. */
+  #sent: number;
+  #sentChange = 0;
+  /** The oldest entry that it lacks. */
+  #waiting: { readonly since: number; readonly isChange: boolean } | null = null;
+  #hasDelivered = false;
+  #isSending = false;
+  #failure: { readonly text: string; readonly count: number; readonly retryAt: number } | null = null;
+  #reportedAt = -Infinity;
+
+  constructor(parts: ShipperParts, context: ControllerContext, name: string, row: SinkRow) {
+    [this.#p, this.#context, this.#name] = [parts, context, name];
+    [this.revision, this.#sent] = [row.revision, row.cursor];
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+  }
+
+  pass(row: SinkRow): readonly Command[] {
+    const now = this.#p.now();
+    if (this.#p.store.applied > this.#sent) {
+      this.#waiting ??= { since: now, isChange: false };
+      if (!this.#isSending && now >= (this.#failure?.retryAt ?? 0)) void this.#attempt(row);
+    }
+    if (this.#waiting !== null || this.#sentChange > row.cursor || row.behindSince !== null) this.#context.wakeIn(1_000);
+    return this.#report(row, now);
+  }
+
+  #report(row: SinkRow, now: number): readonly Command[] {
+    const waiting = this.#waiting;
+    const isLate = waiting !== null && now - waiting.since >= graceMs[waiting.isChange ? "change" : "routine"];
+    // Only a delivery ends what the row says: a new leader or target has proven nothing yet.
+    const isUnproven = row.behindSince !== null && (!this.#hasDelivered || this.#failure !== null);
+    const behindSince = isUnproven ? row.behindSince : isLate ? Math.floor(waiting.since) : null;
+    const fault = behindSince === null ? null : (this.#failure?.text ?? (this.#hasDelivered ? null : row.fault));
+    const sinceMs = now - this.#reportedAt;
+    const isDue =
+      (behindSince === null) !== (row.behindSince === null) ||
+      (this.#sentChange > row.cursor && sinceMs >= cursorMs) ||
+      (fault !== null && fault !== row.fault && (row.fault === null || sinceMs >= faultAgainMs));
+    if (!isDue) return [];
+    this.#reportedAt = now;
+    return [ReportAuditSink.of(this.#name, { revision: this.revision, cursor: this.#sent, behindSince, fault })];
+  }
+
+  async #attempt(row: SinkRow): Promise<void> {
+    this.#isSending = true;
+    try {
+      await this.#sendBatch(row);
+      this.#failure = null;
+    } catch (error) {
+      const count = this.#failure?.count ?? 0;
+      const text = errorText(error).slice(0, faultCharsMax).toWellFormed();
+      this.#failure = { text, count: count + 1, retryAt: this.#p.now() + backoffMs(500, count, 15_000) };
+    }
+    this.#isSending = false;
+    this.#context.wake();
+  }
+
+  async #sendBatch({ spec, createdAt, cursor }: SinkRow): Promise<void> {
+    const { store, clusterId, now, send } = this.#p;
+    const [began, applied] = [now(), store.applied];
+    const range = await store.auditRange(this.#sent + 1, batch.entries);
+    if ("compacted" in range) return this.#skipTo(Math.max(range.first, store.stats().historyFirst), cursor);
+    const { lines, to, changes } = formatBatch(clusterId, range);
+    // A new sink is not late with what happened before it was added.
+    if (changes[0] !== undefined) this.#waiting = { since: Math.max(changes[0].at, createdAt), isChange: true };
+    if (lines.length > 0) await send(spec.target, lines, this.#stopped.signal);
+    [this.#sent, this.#sentChange, this.#hasDelivered] = [to, changes.at(-1)?.index ?? this.#sentChange, true];
+    if (to >= applied) this.#waiting = store.applied > to ? { since: began, isChange: false } : null;
+  }
+
+  /** The log does not wait for a sink: it would fill the members' disks. A new sink begins with what is held, which is no gap. */
+  async #skipTo(first: number, cursor: number): Promise<void> {
+    const [from, to] = [this.#sent + 1, first - 1];
+    if (to < from) throw new Error(`the leader cannot read entry ${from}`);
+    if (this.#hasDelivered || cursor > 0 || to >= this.revision) {
+      const answer = await this.#context.submit(SkipAuditEntries.of(this.#name, { revision: this.revision, from, to }));
+      if (!answer.ok) throw new Error(answer.rejection.message);
+    }
+    this.#sent = to;
+  }
+}
+
+/** `changes`: the entries among them that are no routine. */
+function formatBatch(clusterId: string, range: AuditRange) {
+  const [lines, changes] = [new Array<string>(), new Array<{ readonly index: number; readonly at: number }>()];
+  let [digest, to, chars] = [range.before, range.from - 1, 0];
+  for (const entry of range.entries) {
+    if (chars >= batch.chars) break;
+    const payload = payloadOf(entry);
+    const records = formatRecords(clusterId, digest, entry, payload);
+    lines.push(...records);
+    chars += records.reduce((sum, { length }) => sum + length, 0);
+    if (payload?.events.some(({ type }) => !routine.has(type)) === true) changes.push({ index: entry.index, at: payload.at });
+    digest = Buffer.from(chainNext(Buffer.from(digest, "hex"), entry.index, entry.term, entry.kind, entry.data)).toString("hex");
+    to = entry.index;
+  }
+  return { lines, to, changes };
+}
