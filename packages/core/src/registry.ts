@@ -10,6 +10,7 @@ import { metalDomain } from "./metal/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
 import { sitesDomain } from "./sites/nouns.ts";
 import { withSiteGates } from "./sites/profile/gates.ts";
+import { withObserverGuard } from "./sites/observer/guard.ts";
 import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
 import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
@@ -56,7 +57,7 @@ const listed = sortNouns([
 ]).map(withSiteGates);
 
 /** For plans of objects, which see to owners themselves: its commands have every other guard. */
-export const objectRegistry: Registry = makeRegistry([...listed, alertRuleNoun(listed)].map(withAdminGuard));
+export const objectRegistry: Registry = makeRegistry([...listed, alertRuleNoun(listed)].map(withObserverGuard).map(withAdminGuard));
 
 const nouns = [...objectRegistry.nouns.map((noun) => withOwnerGuard(objectRegistry, noun)), ownershipNoun(objectRegistry)];
 

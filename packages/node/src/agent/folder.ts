@@ -20,6 +20,8 @@ export const certificatesFile = "certificates.json";
 /** The release that an upgrade has selected (cluster/upgrade/folder.ts). It is deleted on leaving: the next cluster may be older than that. */
 const selectionFile = "releases/selected.json";
 const format = 1;
+/** Of an observer's identity. A release that does not know observers refuses it, where it would otherwise manage the host. */
+const observerFormat = 2;
 const files = { identity: "agent.json", key: "agent.key", view: "view.json" };
 
 export class AgentFolder {
@@ -50,7 +52,7 @@ export class AgentFolder {
   }
 
   readIdentity = (): Promise<AgentIdentity | null> => this.read(files.identity);
-  saveIdentity = (identity: AgentIdentity): Promise<void> => this.save(files.identity, identity);
+  saveIdentity = (identity: AgentIdentity): Promise<void> => this.save(files.identity, identity, identity.observeOnly ? observerFormat : format);
   readView = (): Promise<View | null> => this.read(files.view);
   saveView = (view: View): Promise<void> => this.save(files.view, view);
 
@@ -90,8 +92,8 @@ export class AgentFolder {
   }
 
   /** Writes `content` durably as JSON, with a format number and a checksum. `file` is relative to the folder. */
-  save(file: string, content: unknown): Promise<void> {
-    return this.#disk.writeDurably(join(this.path, file), `${JSON.stringify({ format, sha256: checksum(content), content })}\n`);
+  save(file: string, content: unknown, version = format): Promise<void> {
+    return this.#disk.writeDurably(join(this.path, file), `${JSON.stringify({ format: version, sha256: checksum(content), content })}\n`);
   }
 
   /** Reads what `save` wrote. Null if the file is missing. Throws if it is damaged, or of a newer format. */
@@ -103,7 +105,8 @@ export class AgentFolder {
       | null
       | undefined;
     if (stored === undefined) throw this.#damaged(file, "it is not JSON");
-    if (typeof stored?.format === "number" && stored.format > format) {
+    const isObserver = stored?.format === observerFormat && (stored.content as AgentIdentity | undefined)?.observeOnly === true;
+    if (typeof stored?.format === "number" && stored.format > format && !isObserver) {
       const message = `${join(this.path, file)} has format ${stored.format}, and this release reads format ${format}`;
       throw new AgentFault("configuration", message, "install the newer release that wrote it");
     }

@@ -5,9 +5,10 @@ import type { AgentModule, AgentPart, AgentServices } from "./module-contract.ts
 import { monitoringModule } from "./monitoring/module.ts";
 import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
+import { factsModule } from "./sites/facts/module.ts";
 
 /** Each wraps the work of those before it. */
-const modules: readonly AgentModule[] = [workloadsModule, deliveryModule, monitoringModule, maintenanceModule];
+const modules: readonly AgentModule[] = [workloadsModule, deliveryModule, monitoringModule, maintenanceModule, factsModule];
 
 export function startModules(services: AgentServices): Required<AgentPart> {
   const parts: AgentPart[] = [];

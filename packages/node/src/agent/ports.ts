@@ -15,6 +15,8 @@ export interface AgentIdentity {
   readonly certificate: string;
   /** Members that a person named, "host:port". They are dialled besides those of the view. */
   readonly addresses: readonly string[];
+  /** It changes nothing on its host. This is fixed at the join, and no member can undo it. */
+  readonly observeOnly?: true;
   /** Why it is no agent any more. */
   readonly ended?: Ending;
 }
@@ -65,7 +67,7 @@ export interface Contact {
 export interface Work {
   obey(orders: Orders): void;
   /** Things ("noun/id") that run or are being started, and the newest state of each thing that has receipts. */
-  observe(): Pick<Report, "watchdog" | "promotions" | "poolFaults"> & {
+  observe(): Pick<Report, "watchdog" | "hasFacts" | "promotions" | "poolFaults"> & {
     readonly running: readonly string[];
     readonly states: Readonly<Record<string, unknown>>;
   };

@@ -21,7 +21,7 @@ import { startModules } from "./modules.ts";
 import { engineTelemetry } from "./workloads/runtime/container/engine-choice.ts";
 import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
 import { OwnHost } from "./own-host.ts";
-import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
+import type { AgentIdentity, AgentPorts, Ending, View, Work } from "./ports.ts";
 import { addressTowards } from "./workloads/resources/addresses.ts";
 import { endWork } from "./workloads/resources/end-work.ts";
 import { secretFetcher } from "./workloads/resources/fetch-secrets.ts";
@@ -30,6 +30,7 @@ import { keepStandby } from "./workloads/streams/standby.ts";
 import { Sampler } from "./monitoring/telemetry/sampler.ts";
 import { emptyView, ownView } from "./link/view.ts";
 import { Warnings } from "./warnings.ts";
+import { observerWork } from "./sites/observer.ts";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
 
@@ -42,7 +43,7 @@ export class AgentProcess {
   readonly #clock = bootClock();
   readonly #warnings = new Warnings(this.#clock);
   readonly #stopping = new AbortController();
-  #running: { readonly agent: Agent; readonly name: string; readonly work: NodeWork } | null = null;
+  #running: { readonly agent: Agent; readonly name: string; readonly work: Work } | null = null;
   #addresses: readonly string[];
   #joinFault = "";
   #leaving = false;
@@ -62,8 +63,8 @@ export class AgentProcess {
       try {
         const identity = (await this.#folder.readIdentity()) ?? (await this.#join(settings()));
         if ("reason" in identity) return this.#stopping.signal.aborted ? "stopped" : identity;
-        const outcome = identity.ended ?? (await this.#serve(identity));
-        if (outcome !== "stopped") await endWork(this.#folder, "remove");
+        const outcome = identity.ended ?? (await (identity.observeOnly ? this.#observe(identity) : this.#serve(identity)));
+        if (outcome !== "stopped" && !identity.observeOnly) await endWork(this.#folder, "remove");
         return outcome;
       } finally {
         this.#sampler.stop();
@@ -165,6 +166,47 @@ export class AgentProcess {
     await Promise.all([work.close(), modules.close()]);
     this.stop();
     // No write may outlast the lock.
+    await saving.catch(() => undefined);
+    return outcome;
+  }
+
+  /** None of the node's work is opened, and no stream is served. */
+  async #observe(identity: AgentIdentity): Promise<Outcome> {
+    const { version, log, readLog, root = "/" } = this.#host;
+    const [{ signal }, clock, node] = [this.#stopping, this.#clock, identity.name];
+    const [key, view] = [await this.#folder.keyOf(identity), await this.#storedView()];
+    await this.#sampler.start();
+    if (signal.aborted) return "stopped";
+    const ended = Promise.withResolvers<Outcome>();
+    signal.addEventListener("abort", () => ended.resolve("stopped"));
+    const work = observerWork({ node, root, folder: this.#folder.path, clock, log, onChange: () => agent.report() });
+    let saving = Promise.resolve();
+    const ports: AgentPorts = {
+      version,
+      log,
+      level: agentFeatureLevel,
+      boot: this.#sampler.boot === "unknown" ? randomUUID() : this.#sampler.boot,
+      work,
+      clock,
+      random: Math.random,
+      dial: makeDial(key),
+      isSignedBy,
+      saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
+      saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
+      telemetry: () => this.#sampler.sample(),
+      topics: new Map([["log", (body) => answerLog(readLog, body)], ...work.topics]),
+      warnings: () => this.#warnings.list(),
+      onEnd: ended.resolve,
+    };
+    const agent: Agent = new Agent(ports, identity, view);
+    this.#running = { agent, name: node, work };
+    log.info("started", { node, version, mode: "observe-only", ...view.epoch });
+    agent.start();
+    agent.addAddresses(this.#addresses);
+    const outcome = await ended.promise;
+    agent.stop();
+    work.close();
+    this.stop();
     await saving.catch(() => undefined);
     return outcome;
   }

@@ -10,7 +10,7 @@ import { relayFlag } from "../agent/delivery/addresses/table.ts";
 import { proxyFlag } from "../agent/delivery/ingress/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault, type AgentHost } from "../agent/host.ts";
-import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/link/join-settings.ts";
+import { checkedAddresses, checkedName, checkedObserveOnly, checkedToken, requireObserver, type JoinSettings } from "../agent/link/join-settings.ts";
 import { parseUpstreams } from "../agent/delivery/dns/resolv-conf.ts";
 import { serveStandIn, standInFlag } from "../agent/delivery/dns/stand-in.ts";
 import { AgentProcess } from "../agent/process.ts";
@@ -42,6 +42,7 @@ Environment:
   AETHER_TOKEN        the token; ignored once the box has joined
   AETHER_TOKEN_FILE   a file that holds the token
   AETHER_NODE_NAME    default: from the host name
+  AETHER_OBSERVE_ONLY yes: join as an agent that changes nothing on this host
   AETHER_WORKLOAD_HOST
                       the IP address at which workloads answer; default: the
                       one by which this host reaches the members
@@ -84,7 +85,7 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
       const folder = agentFolder(path);
       if (!args.includes("--stop-workloads")) return await runSelected(folder, env, member);
       await access(folder.path);
-      await folder.locked(() => endWork(folder, "halt"));
+      if (!(await isObserver(folder))) await folder.locked(() => endWork(folder, "halt"));
     }
     return exitCodes.done;
   } catch (error) {
@@ -99,14 +100,24 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
 async function runSelected(folder: AgentFolder, env: NodeJS.ProcessEnv, memberFolder: string | undefined): Promise<ExitCode> {
   const tail = new LogTail(Date.now);
   const log = standardLog({}, tail);
+  const readLog: AgentHost["readLog"] = (from, limit) => tail.read(from, limit);
+  const isAsked = checkedObserveOnly(env["AETHER_OBSERVE_ONLY"]);
+  const identity = isAsked ? await folder.readIdentity() : null;
+  if (identity !== null) requireObserver(identity);
+  // An observer takes no upgrade: it runs what the host's owner has installed.
+  if (isAsked || (await isObserver(folder))) return runAgent(folder, env, { log, readLog });
   const programs = await AgentPrograms.open(folder.path);
   if ((await launchAgent(programs, folder.path, log)) === "stopped") return exitCodes.done;
   const releases = new AgentReleaseFolder(programs);
   const settings = memberFolder === undefined ? env : await besideMember(memberFolder, folder, env);
-  return runAgent(folder, settings, { log, memberFolder, releases, readLog: (from, limit) => tail.read(from, limit) });
+  return runAgent(folder, settings, { log, memberFolder, releases, readLog });
 }
 
-type ProcessParts = Pick<AgentHost, "log" | "readLog" | "memberFolder"> & { readonly releases: AgentReleaseFolder };
+/** An identity that cannot be read is reported by whoever locks the folder. */
+const isObserver = async (folder: AgentFolder): Promise<boolean> =>
+  (await folder.readIdentity().catch(() => null))?.observeOnly === true;
+
+type ProcessParts = Pick<AgentHost, "log" | "readLog" | "memberFolder"> & { readonly releases?: AgentReleaseFolder };
 
 async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processParts: ProcessParts): Promise<ExitCode> {
   const { log, releases } = processParts;
@@ -146,7 +157,7 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processPart
   const outcome = await agent.run(() => joinSettings(folder, addresses, env));
   // An outcome that is no word is the cluster's refusal of the join.
   if (typeof outcome !== "string") return refuse(outcome, exitCodes.notEnrolled);
-  if (outcome === "stopped" && !isSignalled) {
+  if (outcome === "stopped" && !isSignalled && releases !== undefined) {
     // The agent has stopped for an upgrade. `become` restarts this program in the same process, and returns only with why it could not.
     if (releases.hasPreparedTrial)
       return refuse({ message: become(ownCommandLine()), hint: "start the agent again" }, exitCodes.restart);
@@ -203,7 +214,7 @@ function parseOptions(args: readonly string[], env: NodeJS.ProcessEnv): { path: 
 function joinSettings(folder: AgentFolder, addresses: readonly string[], env: NodeJS.ProcessEnv): JoinSettings {
   const token = given(env["AETHER_TOKEN"]) ?? tokenIn(given(env["AETHER_TOKEN_FILE"]));
   if (token !== undefined && addresses.length > 0)
-    return { addresses, token: checkedToken(token), name: checkedName(given(env["AETHER_NODE_NAME"])) };
+    return { addresses, token: checkedToken(token), name: checkedName(given(env["AETHER_NODE_NAME"])), observeOnly: checkedObserveOnly(env["AETHER_OBSERVE_ONLY"]) };
   const hint = "set AETHER_JOIN, and AETHER_TOKEN or AETHER_TOKEN_FILE";
   throw new AgentFault("configuration", `the agent in ${folder.path} has not joined a cluster`, hint);
 }

@@ -22,6 +22,7 @@ export const agentHostCommands: readonly CommandSpec[] = [
       { name: "token", kind: "text", placeholder: "TOKEN", about: "the token, @FILE, or - for stdin (or AETHER_TOKEN)" },
       { ...name, about: "the node's name (default: from the host name)" },
       dataDir,
+      { name: "observe-only", kind: "switch", about: "report on this host, and never change it (or AETHER_OBSERVE_ONLY)" },
       { name: "foreground", kind: "switch", about: "run the agent in this process" },
       timeout("for the join, then for the duty (default 30s)"),
     ],

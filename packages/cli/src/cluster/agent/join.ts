@@ -7,7 +7,7 @@ import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
 import { isFinal } from "@aether/node/internal/agent/link/join";
 import { joinCluster } from "@aether/node/internal/agent/link/join-cluster";
-import { checkedAddresses, checkedToken } from "@aether/node/internal/agent/link/join-settings";
+import { checkedAddresses, checkedObserveOnly, checkedToken, requireObserver } from "@aether/node/internal/agent/link/join-settings";
 import type { AgentIdentity, Ending } from "@aether/node/internal/agent/ports";
 import { version } from "@aether/node/internal/base/process/version";
 import { releaseToRun } from "@aether/node/internal/cluster/upgrade/agent-programs";
@@ -28,6 +28,7 @@ import { agentCommand, agentEnvironment } from "./supervisor.ts";
 interface Order {
   readonly addresses: readonly string[];
   readonly token: Token | undefined;
+  readonly observeOnly: boolean;
   readonly withinMs: number;
   readonly say: (text: string) => void;
 }
@@ -40,6 +41,7 @@ export const run = hostCommand(async (host, call, shell) => {
   const order: Order = {
     addresses: checkedAddresses(call.args["members"] ?? variable(shell, "AETHER_JOIN") ?? ""),
     token: await readToken(call, shell),
+    observeOnly: call.switched("observe-only") || checkedObserveOnly(variable(shell, "AETHER_OBSERVE_ONLY")),
     withinMs: Math.min(timerMsMax, Math.ceil(call.duration("timeout") ?? 30_000)),
     say: (text) => progress.say(printable(text)),
   };
@@ -50,6 +52,7 @@ export const run = hostCommand(async (host, call, shell) => {
       const changed = known === null || known.ended !== undefined;
       const identity = changed ? await joinWithNewIdentity(host, order, known) : requireSameAgent(host, order, known);
       progress.end();
+      if (order.observeOnly) requireObserver(identity);
       if (call.switched("foreground")) return becomeAgent(host, order, shell);
       const status = await bringOnDuty(host, order, identity);
       progress.end();
@@ -58,7 +61,7 @@ export const run = hostCommand(async (host, call, shell) => {
       if (typeof status === "string") continue;
       const shown = describeAgent(host, (await host.folder.readIdentity()) ?? identity, status);
       const duty = dutyWord(status.duty ?? "joining").replace("-", " ");
-      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}`;
+      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}${identity.observeOnly ? ", only to observe" : ""}`;
       printResult(call, shell, { ...shown, changed }, shown.unit === null ? words : `${words}; it runs as ${shown.unit}`);
       if (!changed && order.token !== undefined) shell.err("note: the token was not used; a second agent needs another --name\n");
       if (shown.unit === null)
@@ -83,12 +86,15 @@ async function readToken(call: Invocation, shell: Shell): Promise<Token | undefi
 
 async function joinWithNewIdentity(
   host: AgentHost,
-  { addresses, token, withinMs, say: report }: Order,
+  { addresses, token, observeOnly, withinMs, say: report }: Order,
   ended: AgentIdentity | null,
 ): Promise<AgentIdentity> {
   const { folder, name } = host;
   if (token === undefined) throw needsToken(host, ended);
   if (addresses.length === 0) throw usage("the address of a member is missing", "aether agent join HOST:PORT --token TOKEN");
+  // The line that `agent token create` prints must not hand over a host whose owner has only let it be observed.
+  if (ended?.observeOnly === true && !observeOnly)
+    throw usage("this host has only been observed so far", `add --observe-only; or first: ${host.spell("aether agent leave")}`);
   report(`joining at ${addresses.join(", ")}`);
   if (ended !== null) await stopAgent(host);
   const result = await folder.locked(async () => {
@@ -96,7 +102,7 @@ async function joinWithNewIdentity(
     const stored = await folder.readIdentity();
     if (stored !== null && stored.ended === undefined) return requireSameAgent(host, { token }, stored);
     if (stored !== null) await folder.clear();
-    return joinCluster(folder, { addresses, token, name }, AbortSignal.timeout(withinMs), ({ message }) =>
+    return joinCluster(folder, { addresses, token, name, observeOnly }, AbortSignal.timeout(withinMs), ({ message }) =>
       report(`${message}; trying again`),
     );
   });

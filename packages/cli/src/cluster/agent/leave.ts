@@ -36,7 +36,7 @@ export const run = hostCommand(async (host, call, shell) => {
   }
   host.supervisor.remove();
   await stopAgent(host);
-  if (changed || force) await removeFiles(host);
+  if (changed || force) await removeFiles(host, identity);
   const words = told
     ? `node ${name} has left the cluster`
     : "the agent is removed from this host; the cluster has not confirmed it";
@@ -71,9 +71,12 @@ async function tellCluster(host: AgentHost, identity: AgentIdentity, withinMs: n
   }
 }
 
-async function removeFiles({ folder }: AgentHost): Promise<void> {
+async function removeFiles({ folder }: AgentHost, identity: AgentIdentity | null): Promise<void> {
   if (!existsSync(folder.path)) return;
-  await folder.locked(() => endWork(folder, "remove").then(() => folder.clear()));
+  await folder.locked(async () => {
+    if (identity?.observeOnly !== true) await endWork(folder, "remove");
+    await folder.clear();
+  });
   // It stays if it holds a log, volumes, secrets, or files of somebody else.
   await rmdir(folder.path).catch(() => undefined);
 }

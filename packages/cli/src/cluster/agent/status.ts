@@ -19,6 +19,7 @@ export const run = hostCommand(async (host, call, shell) => {
   const rows = {
     node: shown.name,
     state: shown.member === null ? shown.state : `${shown.state} to ${shown.member}`,
+    mode: identity?.observeOnly ? "observe-only" : null,
     cause: shown.fault,
     duty: shown.duty && dutyWord(shown.duty),
     running: status && `${status.workloads} ${status.workloads === 1 ? "workload" : "workloads"}`,
@@ -48,6 +49,7 @@ export const run = hostCommand(async (host, call, shell) => {
 export const describeAgent = ({ folder, supervisor }: AgentHost, identity: AgentIdentity | null, status: AgentStatus | null) => ({
   name: identity?.name ?? null,
   clusterId: identity?.clusterId ?? null,
+  ...(identity?.observeOnly && { observeOnly: true }),
   state: deriveAgentState(identity, status),
   ...(status ?? { pid: null, version: null, member: null, duty: null, epoch: null, lease: false, workloads: null }),
   fault: status?.member === null && status.fault !== "" ? status.fault : null,

@@ -3,7 +3,7 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { findRotation, retiredCas } from "../../identity/rotation/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { ChainProof, type Disproof, type Proof } from "./chain-proof.ts";
 
@@ -12,6 +12,8 @@ const answerMs = 2_000;
 
 /** `aether cluster audit verify`: exit code 0 only when every digest and every signature in the range is right. */
 export const run: Run = async (call, shell) => {
+  if (call.texts("file").length > 0) return (await import("../../sites/audit-sink/verify-copy.ts")).run(call, shell);
+  if (call.text("ca") !== undefined) throw usage("--ca is for the files of a sink", "aether cluster audit verify FILE --ca ca.pem");
   const connection = await connect(call, shell);
   const member = call.text("member");
   const api = member === undefined ? connection.api : await memberApi(connection, member);

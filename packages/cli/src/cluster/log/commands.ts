@@ -1,6 +1,6 @@
 /** `aether events`, `history` and `audit …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { from, tableAndJson } from "../../base/terminal/flags.ts";
+import { file, from, tableAndJson } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 export const logCommands: readonly CommandSpec[] = [
@@ -45,16 +45,19 @@ export const logCommands: readonly CommandSpec[] = [
   {
     path: ["cluster", "audit", "verify"],
     summary: "Prove that the log is unbroken and was signed by members",
-    about: "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA.",
+    about: "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA. " +
+      "With files it verifies an audit sink's copy, and needs no cluster.",
     examples: [
       { line: "aether cluster audit verify", about: "everything that is still held" },
       { line: "aether cluster audit verify --from-index 1 --to-index 500 --member n2", about: "a range, as one member holds it" },
+      { line: "aether cluster audit verify /mnt/audit --ca ca.pem", about: "a sink's copy" },
     ],
-    args: [],
+    args: [{ name: "file", about: "files or folders that a sink has written", optional: true, many: true, completion: "file" }],
     flags: [
       from,
       { name: "to-index", aliases: ["to"], kind: "integer", placeholder: "INDEX", about: "last index wanted" },
       { name: "member", kind: "text", placeholder: "NODE", about: "ask this member for its copy", completion: "node" },
+      file("ca", "FILE", "for files: the certificate of the cluster's CA"),
     ],
     outputs: tableAndJson,
     load: () => import("./audit.ts"),

@@ -11,7 +11,7 @@ export const nodeColumns: readonly Column<NodeAnswer>[] = [
   { title: "DUTY", cell: dutyText },
   { title: "CONTACT", cell: contactText },
   { title: "ADDRESS", cell: ({ address }) => address ?? "-" },
-  { title: "ROLES", cell: ({ roles }) => roles.join(","), spare: 2 },
+  { title: "ROLES", cell: ({ roles, agent }) => (agent?.observeOnly ? "observer" : roles.join(",")), spare: 2 },
   { title: "CLASS", cell: ({ agent }) => agent?.class ?? "-", spare: 4 },
   { title: "POOL", cell: ({ agent }) => agent?.pool ?? "-", spare: 3 },
   { title: "REASON", cell: reasonText, long: "cut", narrowsFirst: true },

@@ -76,7 +76,7 @@ function parseCollector(call: Invocation): Collector {
   };
 }
 
-function parseHeader(text: string): Collector["headers"][number] {
+export function parseHeader(text: string): Collector["headers"][number] {
   const [, name, value] = /^([\w-]+)[=:]\s*(\$\{secrets:.*\})$/.exec(text) ?? [];
   if (name !== undefined && value !== undefined) return { name: name.toLowerCase(), value };
   throw usage(

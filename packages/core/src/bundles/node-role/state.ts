@@ -53,7 +53,7 @@ export function evolveNodeRole(row: NodeRoleRow | undefined, event: NodeRoleEven
 /** The role that a node is given: by its label, or else by its class. It reads the tables `agents` and `nodeClasses`. */
 export function roleOf(world: World, node: string): string | undefined {
   const agent = world.get(agents, node)?.row;
-  if (agent === undefined || agentLifecycle(agent) !== "active") return undefined;
+  if (agent === undefined || agentLifecycle(agent) !== "active" || agent.observeOnly) return undefined;
   const role = agent.profile.labels[roleLabel] ?? world.get(nodeClasses, agent.profile.class)?.row.roleBundle;
   return role === "" ? undefined : role;
 }

@@ -33,7 +33,7 @@ const succession = { clusterId: text, generation: count, origins: texts, signatu
 
 /** The frames that an agent sends, by their field `t`. `ofMember` has those that a member sends. */
 const ofAgent = {
-  join: { secret: text, name: text, request: text },
+  join: { secret: text, name: text, request: text, observeOnly: optional(flag) },
   hello: { level: count, version: text, boot: text, timeScale: anything },
   beat: { n: count, telemetry: anything, fault: optional(text) },
   receipts: { stamp: struct({ epoch, boot: text, sequence: count }), states: isRecord },
@@ -42,7 +42,7 @@ const ofAgent = {
 };
 
 const ofMember = {
-  joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text },
+  joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text, observeOnly: optional(flag) },
   view: { epoch, level: count, whole: flag, things: isRecord, removed: texts, refused: isRecord },
   broadcast: { whole: flag, things: isRecord, removed: texts },
   confirmed: {

@@ -35,11 +35,11 @@ export const ScaleAgents = defineCommand({
   id: ClusterName,
   fields: { count: between(0, managedAgentsMax) },
 });
-/** By the member that the host dialled. Answer `{name}`: a token made for a name overrides the one asked for. */
+/** By the member that the host dialled. Answer `{name, observeOnly?}`: a token made for a name overrides the one asked for. */
 export const JoinAgent = defineCommand({
   ...member,
   type: "JoinAgent",
-  fields: { hash: Sha256, key: Sha256, address: text(64) },
+  fields: { hash: Sha256, key: Sha256, address: text(64), observeOnly: Schema.optional(Schema.Literal(true)) },
 });
 /** Refused as `stale` unless the stamp is newer than the row's. */
 export const ReportAgent = defineCommand({ ...agent, type: "ReportAgent", fields: { stamp: Stamp, state: Report } });

@@ -56,6 +56,8 @@ export const Report = Schema.Struct({
   warnings: Schema.optionalKey(Schema.Array(AgentWarning).check(Schema.isMaxLength(16))),
   /** From level 6 on. */
   poolFaults: Schema.optionalKey(Schema.Array(PoolFault).check(Schema.isMaxLength(8))),
+  /** From level 6 on: whether the host has a bond, DRBD or an adapter (sites/facts). */
+  hasFacts: Schema.optionalKey(Schema.Boolean),
   /** From level 6 on, in a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
   promotions: Schema.optionalKey(
     Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),
@@ -81,6 +83,8 @@ export const AgentJoined = defineEvent({
   type: "AgentJoined",
   fields: { key: Sha256, token: TokenId, profile: Profile, address: text(64) },
 });
+/** In the entry of its join or restore. Nothing undoes it: the host has to leave and join again. */
+export const AgentLimitedToObserving = defineEvent({ type: "AgentLimitedToObserving", v: 1, level: 6, fields: {} });
 export const AgentRestored = defineEvent({ ...sinceLevel3, type: "AgentRestored", fields: Desired.fields });
 export const AgentReported = defineEvent({ ...sinceLevel3, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
 /** The lease of the boot or host that had the name before has run out. */
@@ -116,6 +120,7 @@ export const AgentReturned = defineEvent({ ...sinceLevel3, type: "AgentReturned"
 export const agentEvents = [
   AgentExpected,
   AgentJoined,
+  AgentLimitedToObserving,
   AgentRestored,
   AgentReported,
   AgentHandedOver,

@@ -8,19 +8,19 @@ import type { World } from "../../kernel/world.ts";
 import { hasSingleton, singletonRefusal, stayRefusal, volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { JoinAgent, ScaleAgents, type ScaleAgentsAnswer } from "./commands.ts";
-import { AgentExpected, AgentJoined } from "./events.ts";
+import { AgentExpected, AgentJoined, AgentLimitedToObserving } from "./events.ts";
 import { agents, isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 
 export const agentsMax = 50_000;
 
 export const joinRules = [
-  JoinAgent.decidedBy((world, { id, hash, key, address }, { at }) => {
+  JoinAgent.decidedBy((world, { id, hash, key, address, observeOnly }, { at }) => {
     const tokenId = tokenIdOf(hash);
     const known = world.get(tokens, tokenId)?.row;
     const name = known?.name ?? id;
     const row = world.get(agents, name)?.row;
     // A repeated join, by a host that missed the answer: its key is already on record.
-    if (known?.hash === hash && row?.key === key && agentLifecycle(row) === "active") return { events: [], answer: { name } };
+    if (known?.hash === hash && row?.key === key && agentLifecycle(row) === "active") return { events: [], answer: { name, ...(row.observeOnly && { observeOnly: true }) } };
     const token = usableToken(world, hash, at);
     if ("rejected" in token) return token;
     if (row?.key === key)
@@ -33,8 +33,12 @@ export const joinRules = [
       );
     const refusal = nameRefusal(world, name, row, token.name !== null) ?? tooMany(world, 1);
     if (refusal !== null) return refusal;
+    if (observeOnly && isReserved(world, name, row))
+      return reject("conflict", `${name} is one of the cluster's own nodes, which cannot only observe`, "use a token for another name");
     const joined = AgentJoined.of(name, { key, token: tokenId, profile: token.profile, address });
-    return { events: [joined, AgentTokenUsed.of(tokenId, { node: name })], answer: { name } };
+    const limited = observeOnly ? [AgentLimitedToObserving.of(name, {})] : [];
+    const answer = { name, ...(observeOnly && { observeOnly }) };
+    return { events: [joined, ...limited, AgentTokenUsed.of(tokenId, { node: name })], answer };
   }),
   ScaleAgents.decidedBy((world, { count }) => {
     const all = world
@@ -57,14 +61,15 @@ export const joinRules = [
   }),
 ];
 
+const isReserved = (world: World, name: string, row: AgentRow | undefined): boolean =>
+  isMemberName(name) || world.get(members, name) !== undefined || (row !== undefined && row.managed && !row.left);
+
 function nameRefusal(world: World, name: string, row: AgentRow | undefined, isNamedByToken: boolean): Rejection | null {
   if (row !== undefined && agentLifecycle(row) === "active") {
     const hint = `choose another name with --name; if this host replaces it, first: aether node revoke ${name}`;
     return reject("conflict", `there is a node ${name} already`, hint);
   }
-  const isReserved =
-    isMemberName(name) || world.get(members, name) !== undefined || (row !== undefined && row.managed && !row.left);
-  if (!isReserved || isNamedByToken) return null;
+  if (!isReserved(world, name, row) || isNamedByToken) return null;
   const hint = `choose another name with --name, or use a token made for it: aether agent token create --name ${name}`;
   return reject("conflict", `the name ${name} is reserved for the cluster's own nodes`, hint);
 }

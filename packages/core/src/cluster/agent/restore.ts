@@ -7,7 +7,7 @@ import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { drainObstacle, isMachineDrain, isOperationDrain } from "../member/borrowed-drain.ts";
 import { isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
-import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentRestored, AgentRevoked, Desired } from "./events.ts";
+import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentLimitedToObserving, AgentRestored, AgentRevoked, Desired } from "./events.ts";
 import { isDrained } from "./transitions.ts";
 
 const decode = Schema.decodeUnknownResult(Desired);
@@ -16,7 +16,7 @@ export const agentBackup: NonNullable<Noun<AgentRow>["backup"]> = {
   folder: "agents",
   v: 1,
   upcast: {},
-  wanted: (row) => ({ ...toDesiredState(row), ...(row.managed ? { managed: true } : {}) }),
+  wanted: (row) => ({ ...toDesiredState(row), ...(row.managed ? { managed: true } : {}), ...(row.observeOnly && { observeOnly: true }) }),
   observed: ({ key: _key, profile: _profile, reason: _reason, revoked: _revoked, ...observed }) => observed,
   row: (wanted, observed) => ({
     ...(wanted as Desired),
@@ -41,7 +41,8 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown, world?:
   const decoded = decode(wanted);
   if (Result.isFailure(decoded)) return "the backup does not describe an agent";
   const desired = decoded.success;
-  if (now === undefined) return isBoundAgent(id, wanted) ? [] : [AgentRestored.of(id, desired)];
+  const limited = (wanted as { readonly observeOnly?: unknown }).observeOnly === true ? [AgentLimitedToObserving.of(id, {})] : [];
+  if (now === undefined) return isBoundAgent(id, wanted) ? [] : [AgentRestored.of(id, desired), ...limited];
   // A recovery can lose a revocation that a backup has.
   if (desired.revoked && desired.key === now.key && agentLifecycle(now) === "active")
     return [AgentRevoked.of(id, { reason: desired.reason })];

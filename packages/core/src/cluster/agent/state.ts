@@ -1,6 +1,7 @@
 /** The row of an agent, which binds a node's name to the key of one host, and how events change it. */
 import { stopMs } from "../agent-protocol/times.ts";
 import { defaultProfile, type Profile } from "../../kernel/labels.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import type { EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -18,6 +19,8 @@ export interface AgentRow {
   readonly address: string | null;
   /** Made by the cluster's provider, for `cluster scale --agents`. */
   readonly managed: boolean;
+  /** Something else manages its host: nothing is placed on it, ordered of it, or done to it. Level 6. */
+  readonly observeOnly?: true;
   readonly profile: Profile;
   readonly duty: Duty;
   /** It drains, and still has instances. */
@@ -91,7 +94,7 @@ export const portHoldsFeatureLevel = 6;
  * "no-port-holds". A drained one has neither, because it has said that it runs nothing.
  */
 function routingKeys(row: AgentRow): readonly string[] {
-  if (agentLifecycle(row) !== "active" || row.duty === "decommissioned") return [];
+  if (agentLifecycle(row) !== "active" || row.duty === "decommissioned" || row.observeOnly) return [];
   if (row.contact === "lost") return ["stale-routes"];
   return row.report !== null && row.report.state.level < portHoldsFeatureLevel ? ["no-port-holds"] : [];
 }
@@ -116,7 +119,7 @@ export const agents: Table<
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
       ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
-      ...(agentLifecycle(row) === "active" && (row.duty !== "on-duty" || row.contact !== "reachable") ? ["unavailable"] : []),
+      ...(agentLifecycle(row) === "active" && !row.observeOnly && (row.duty !== "on-duty" || row.contact !== "reachable") ? ["unavailable"] : []),
       // Feature level 6 brought the checks that a node makes by itself, such as those of signatures.
       ...(agentLifecycle(row) === "active" && (row.report?.state.level ?? 6) < 6 ? ["no-guards"] : []),
       ...routingKeys(row),
@@ -130,6 +133,20 @@ const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentRetu
 
 /** The feature level that the node's agent has last reported; 0 if it never has. */
 export const agentLevelOf = (world: World, node: string): number => world.get(agents, node)?.row.report?.state.level ?? 0;
+
+export const isObserveOnly = (world: World, node: string): boolean => {
+  const row = world.get(agents, node)?.row;
+  return row?.observeOnly === true && !row.left;
+};
+
+export const observeOnlyRefusal = (world: World, node: string): Rejection | null =>
+  isObserveOnly(world, node)
+    ? reject(
+        "conflict",
+        `node ${node} only observes: nothing is placed on it or ordered of it`,
+        "for Aether to manage the host, run there: aether agent leave; then join without --observe-only",
+      )
+    : null;
 
 /** Throws on an event that the transition table does not allow: decide must not have made it. */
 export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, context: EventContext): AgentRow | undefined {
@@ -150,6 +167,8 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
       const moved = event.state.host === row.report?.state.host ? {} : withFormerHost(row, context.index);
       return { ...row, ...moved, report: { stamp: event.stamp, state: event.state }, handover };
     }
+    case "AgentLimitedToObserving":
+      return { ...row, observeOnly: true };
     case "AgentHandedOver":
       return { ...row, handover: null };
     case "AgentLabelled":

@@ -29,6 +29,7 @@ import {
 } from "./events.ts";
 import { settlesAt } from "./settling.ts";
 import { isPending, powers, powerFenceLevels, type PowerRow } from "./state.ts";
+import { isObserveOnly, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 
 /** A request expires, so that one which an outage has delayed does not switch a node by surprise. */
 const validMinutes = 10;
@@ -93,6 +94,7 @@ function findBlocker(world: World, node: string, row: PowerRow, now: number): st
 
 export function validateOrder(world: World, node: string, action: Action): Rejection | null {
   if (!isSwitchable(world, node)) return noSuchNode(node);
+  if (isObserveOnly(world, node)) return observeOnlyRefusal(world, node);
   const refusal = (why: string, hint: string) => reject("conflict", `node ${node} cannot be switched: ${why}`, hint);
   const nodeOnIt = nodeOfMachine(world, node);
   if (nodeOnIt !== undefined)

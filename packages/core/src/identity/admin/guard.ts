@@ -28,6 +28,7 @@ import { RotationAborted, RotationOverlapEnded, RotationStarted } from "../rotat
 import { SignersRemoved, SignersSet, SubjectExempted, SubjectForgotten } from "../signature/events.ts";
 import { isOpenLabel } from "./host-access.ts";
 import { isMemberNode } from "./openings.ts";
+import { AuditSinkRemoved, AuditSinkSet } from "../../sites/audit-sink/events.ts";
 
 /** Returns the words that complete "only an admin may …", or false when the event is harmless. `world` is the state before the event. */
 type Act<E> = (event: E, world: World) => string | false;
@@ -56,6 +57,8 @@ const acts = new Map([
   on(ClusterConfigured, () => "apply a cluster file"),
   // Members adopt signed profiles. An operator's command writes this event only in a restore, which checks no signature.
   on(SiteProfileAdopted, () => "restore a site's profile"),
+  // A sink writes on a member's disk or shows its certificate, and it records what operators do.
+  ...[AuditSinkSet, AuditSinkRemoved].map((event) => on<unknown>(event, () => "change the audit sinks")),
   on(InstanceAdopted, () => "name a member's machine"),
   on(AgentLabelled, ({ id, profile }, world) => {
     const isOpened = isOpenLabel(profile.labels) && !isOpenLabel(world.get(agents, id)?.row.profile.labels);

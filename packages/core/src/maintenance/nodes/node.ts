@@ -25,6 +25,8 @@ const AgentAnswer = named(
     revoked: Schema.Boolean,
     /** The cluster's provider has made its host. */
     managed: Schema.Boolean,
+    /** It changes nothing on its host, and gets no work. */
+    observeOnly: Schema.optionalKey(Schema.Literal(true)),
     /** False while it is only expected. */
     joined: Schema.Boolean,
     /** The id of the token that it joined with. */
@@ -110,6 +112,7 @@ function showAgent({
   token,
   report,
   deadline,
+  observeOnly,
 }: AgentRow): typeof AgentAnswer.Type {
   const { version = null, level = null, running = null, strays = [], refused = [], release } = report?.state ?? {};
   const reported = { version, level, generation: reportedIn({ report }) || null, running, strays, refused };
@@ -125,6 +128,7 @@ function showAgent({
     joined: key !== null,
     token,
     ...reported,
+    ...(observeOnly && { observeOnly }),
     ...(release && { release }),
     ...(deadline !== undefined && { deadline }),
   };

@@ -1,6 +1,6 @@
 /** How a kind's own command plans and starts an operation. */
 import { hash } from "node:crypto";
-import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
+import { agentLifecycle, agents, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 import { votersNeeded } from "../../cluster/disruption/quorum-can-spare.ts";
 import { mayVote } from "../../cluster/member/quorum.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
@@ -138,6 +138,7 @@ export function targetRefusal(world: World, kind: Pick<Kind, "name" | "executor"
     reject("conflict", `node ${node} cannot take part in the ${kind.name}: ${why}`, hint);
   if (kind.executor === "member") return member === undefined || member.left ? refusal("it is no member") : null;
   if (agent === undefined || agentLifecycle(agent) !== "active") return refusal("it has no agent");
+  if (agent.observeOnly) return observeOnlyRefusal(world, node);
   if (agent.report === null) return refusal("its agent has never reported");
   return agent.report.state.level < TargetPlanned.level
     ? refusal("its agent is older than release 0.6.0", "upgrade the agent first")

@@ -1,6 +1,6 @@
 /** The rules of rolling reboots: requesting, cancelling and advancing one, and the receipts of its agents. */
 
-import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
+import { agents, agentLifecycle, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 import { reject, nothing, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
@@ -72,7 +72,7 @@ function selectPoolNodes(world: World, pool: string) {
   const selecting = selectingPools(world);
   return world
     .by(agents, "standing", "active")
-    .filter(({ row }) => row.duty !== "shutting-down" && poolAmong(selecting, row.profile) === pool);
+    .filter(({ row }) => row.duty !== "shutting-down" && !row.observeOnly && poolAmong(selecting, row.profile) === pool);
 }
 
 function incarnationToReboot(world: World, node: string): number | Rejection {
@@ -82,6 +82,8 @@ function incarnationToReboot(world: World, node: string): number | Rejection {
     return agent === undefined && world.get(members, node) === undefined
       ? reject("not_found", `there is no node ${node}`, "aether node list shows the nodes")
       : refusal("it has no agent", `a power switch can reset it: aether node power ${node} reset`);
+  const observes = observeOnlyRefusal(world, node);
+  if (observes !== null) return observes;
   const earlier = world.get(nodeReboots, node)?.row.reboot;
   if (earlier !== undefined && world.get(reboots, earlier)?.row.ended === null)
     return refusal(`it is part of reboot ${earlier}`, `follow that: aether operation show ${earlier} --watch`);

@@ -20,7 +20,7 @@ export function deploymentChooser(world: World): (node: string) => string | unde
   return (node) => {
     const agent = world.get(agents, node)?.row;
     if (agent === undefined || agentLifecycle(agent) !== "active" || agent.duty === "shutting-down") return undefined;
-    return choose(agent.profile);
+    return agent.observeOnly ? undefined : choose(agent.profile);
   };
 }
 

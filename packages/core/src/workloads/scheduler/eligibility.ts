@@ -22,10 +22,10 @@ export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
   readonly lacksRole?: boolean;
 }
 
-/** Undefined unless the node is an agent of this cluster now. */
+/** Undefined unless the node is an agent of this cluster now, and does more than observe. */
 export function findCandidate(world: World, name: string): Candidate | undefined {
   const row = world.get(agents, name)?.row;
-  if (row === undefined || agentLifecycle(row) !== "active") return undefined;
+  if (row === undefined || agentLifecycle(row) !== "active" || row.observeOnly) return undefined;
   const { profile, incarnation, duty, contact } = row;
   const silent = contact === "reachable" && !isFencedOff(world, name) ? null : "contact";
   const isIdle = world.get(nodeClasses, profile.class)?.row.runsWorkloads === false;

@@ -42,15 +42,15 @@ export async function joinCluster(
 }
 
 /** If the host's name is taken it gets a suffix. That comes from the key, so that every repetition asks for the same name. */
-async function joiner(folder: AgentFolder, { token, name }: JoinSettings, signal: AbortSignal) {
+async function joiner(folder: AgentFolder, { token, name, observeOnly = false }: JoinSettings, signal: AbortSignal) {
   const { key, isNew } = await folder.keyForJoin();
   const suffixed = nameOfHost(hostname(), `-${keyDigest(createPublicKey(key)).slice(0, 6)}`);
   let mayHaveJoined = !isNew;
   return async (address: string): Promise<AgentIdentity | JoinRefusal> => {
-    const result = await joinOnce({ address, token, key, signal, name: name ?? nameOfHost(hostname()) });
+    const result = await joinOnce({ address, token, key, signal, observeOnly, name: name ?? nameOfHost(hostname()) });
     if (name !== undefined || !("reason" in result)) return result;
     if (result.reason !== "conflict" && !(result.reason === "unauthenticated" && mayHaveJoined)) return result;
     mayHaveJoined = true;
-    return joinOnce({ address, token, key, signal, name: suffixed });
+    return joinOnce({ address, token, key, signal, observeOnly, name: suffixed });
   };
 }

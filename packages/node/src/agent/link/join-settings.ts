@@ -3,12 +3,14 @@ import { parseToken, type Token } from "@aether/core/internal/cluster/agent-prot
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import { AgentFault } from "../host.ts";
+import type { AgentIdentity } from "../ports.ts";
 
 export interface JoinSettings {
   readonly addresses: readonly string[];
   readonly token: Token;
   /** Without it, the host's name. */
   readonly name: string | undefined;
+  readonly observeOnly?: boolean;
 }
 
 const addressesMax = 16;
@@ -39,6 +41,20 @@ export function checkedToken(text: string): Token {
 export function checkedName(name: string | undefined): string | undefined {
   if (name === undefined || nodeName.pattern.test(name)) return name;
   throw new AgentFault("configuration", `${shown(name)} is not a node's name`, `use ${nodeName.expected}`);
+}
+
+/** AETHER_OBSERVE_ONLY. A word that is not understood must not mean "no": the agent would then manage the host. */
+export function checkedObserveOnly(text = ""): boolean {
+  if (/^(?:1|true|yes|on)$/i.test(text.trim())) return true;
+  if (/^(?:0|false|no|off|)$/i.test(text.trim())) return false;
+  throw new AgentFault("configuration", `AETHER_OBSERVE_ONLY is ${shown(text)}`, "use yes or no");
+}
+
+/** Refuses to run an agent that has joined to manage its host, when a person expects it only to observe. */
+export function requireObserver({ name, observeOnly }: AgentIdentity): void {
+  if (observeOnly) return;
+  const hint = "to make it observe only: aether agent leave; then join with a new token and --observe-only";
+  throw new AgentFault("configuration", `this host has joined as ${name}, which may change it`, hint);
 }
 
 /** The first label of a host name, made to fit the grammar. It ends with `suffix`. */

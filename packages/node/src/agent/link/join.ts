@@ -15,6 +15,7 @@ export interface JoinRequest {
   readonly name: string;
   /** Private key, PEM. Store it first: with the same key an attempt can be repeated. */
   readonly key: string;
+  readonly observeOnly?: boolean;
   /** Ends the attempt as `unreachable`. */
   readonly signal?: AbortSignal;
 }
@@ -33,12 +34,12 @@ export const isFinal = ({ reason }: JoinRefusal): boolean => final.has(reason);
 const attemptMs = 15_000;
 
 export async function joinOnce(r: JoinRequest): Promise<AgentIdentity | JoinRefusal> {
-  const frame: AgentFrame = { t: "join", secret: r.token.secret, name: r.name, request: await certificateRequest(r.key, r.name) };
+  const frame: AgentFrame = { t: "join", secret: r.token.secret, name: r.name, request: await certificateRequest(r.key, r.name), ...(r.observeOnly === true && { observeOnly: true }) };
   const first = await exchange(r.address, r, frame);
   return "reason" in first && first.reason === "api_port" ? exchange(agentAddressOf(r.address), r, frame) : first;
 }
 
-function exchange(address: string, { token, signal }: JoinRequest, join: AgentFrame): Promise<AgentIdentity | JoinRefusal> {
+function exchange(address: string, { token, signal, observeOnly }: JoinRequest, join: AgentFrame): Promise<AgentIdentity | JoinRefusal> {
   return new Promise((resolve) => {
     const finish = (result: AgentIdentity | JoinRefusal): void => {
       clearTimeout(timer);
@@ -69,12 +70,21 @@ function exchange(address: string, { token, signal }: JoinRequest, join: AgentFr
         if (frame.t === "refused") finish({ reason: frame.reason, message: frame.message, hint: frame.hint });
         if (frame.t !== "joined") return;
         const { name, clusterId, origin, generation, ca, certificate } = frame;
-        finish({ name, clusterId, origin, generation, ca, certificate, addresses: [address] });
+        if (observeOnly === true && frame.observeOnly !== true) return finish(takenAsManaged(name));
+        const mode = frame.observeOnly === true && { observeOnly: true as const };
+        finish({ name, clusterId, origin, generation, ca, certificate, addresses: [address], ...mode });
       },
     });
     if (signal?.aborted === true) giveUp();
   });
 }
+
+/** A member before 0.6.0 ignores the field. The node's row never comes on duty, because no agent starts. */
+const takenAsManaged = (name: string): JoinRefusal => ({
+  reason: "feature_level",
+  message: `the cluster has not recorded that ${name} only observes, which needs release 0.6.0`,
+  hint: `an operator removes the node, and upgrades the cluster: aether node shutdown ${name} --force --reason unused`,
+});
 
 function serverRefusal(socket: TLSSocket, address: string, token: Token): JoinRefusal | null {
   const shown = socket.getPeerX509Certificate();

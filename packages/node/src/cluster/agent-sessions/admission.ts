@@ -29,13 +29,14 @@ export async function join(p: SessionPorts, link: Link, frame: Frame<"join">, ad
     });
   const current = currentGeneration(p.store.world);
   if (current === undefined) return refuse(link, noGeneration);
-  const command = JoinAgent.of(frame.name, { hash: secretHash(frame.secret), key: key.digest, address: address.slice(0, 64) });
+  const fields = { hash: secretHash(frame.secret), key: key.digest, address: address.slice(0, 64) };
+  const command = JoinAgent.of(frame.name, frame.observeOnly === true ? { ...fields, observeOnly: true } : fields);
   const answer = await p.gateway.settle({ command, actor: { name: p.node, role: "member" }, request: null }, deadlineMs);
   if (!answer.ok) {
     if (answer.rejection.reason === "unauthenticated") p.onRefused("agent join: token", "", address);
     return refuse(link, answer.rejection);
   }
-  const { name } = answer.answer as { readonly name: string };
+  const { name, observeOnly } = answer.answer as { readonly name: string; readonly observeOnly?: true };
   const { generation, origins } = current;
   const certificate = await authority.certify(name, key.publicKey);
   send(link, {
@@ -46,6 +47,7 @@ export async function join(p: SessionPorts, link: Link, frame: Frame<"join">, ad
     generation,
     ca: authority.ca,
     certificate,
+    ...(observeOnly && { observeOnly }),
   });
   link.close();
 }

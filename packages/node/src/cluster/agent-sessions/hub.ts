@@ -13,7 +13,7 @@ import {
 } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { beatMs, giveWayMs, leaseMs, lostMs, relayMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { firstLost } from "@aether/core/internal/cluster/agent/port-reuse-horizon";
-import { agents } from "@aether/core/internal/cluster/agent/state";
+import { agents, isObserveOnly } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { Epoch } from "@aether/core/internal/kernel/view";
@@ -164,6 +164,7 @@ export class Hub {
       link,
       certificate,
       boot: hello.boot,
+      observeOnly: isObserveOnly(p.store.world, name),
       level: Math.min(hello.level, this.#featureLevel),
       sent: new Map(),
       renewAt: until - thirdOfLifeMs,
@@ -178,7 +179,7 @@ export class Hub {
     this.#followRow(session);
     this.#views.sendWhole(session, this.#epoch);
     // Sending the view may have closed the link.
-    if (this.#sessions.get(name) === session) this.#broadcast.add(session);
+    if (this.#sessions.get(name) === session && session.observeOnly !== true) this.#broadcast.add(session);
   }
 
   #serve(session: Session, frame: AgentFrame, text: string): void {

@@ -26,6 +26,8 @@ interface Open {
   readonly finish: () => void;
 }
 
+/** All that an agent is asked which only observes. */
+const readingTopics = new Set(["telemetry", "log", "facts"]);
 const openMax = 1_000;
 /** Agents asked in one turn of the event loop. Between turns, the question leaves for the other members and the first answers are read. */
 const askedPerTurn = 128;
@@ -59,7 +61,15 @@ export class Questions {
   }
 
   /** Agents of other members, and those that are late, have no reply. */
-  async ask({ names, topic, body, withinMs }: Question): Promise<readonly Reply[]> {
+  ask(question: Question): Promise<readonly Reply[]> {
+    const isBarred = (name: string): boolean => this.#sessions.get(name)?.observeOnly === true;
+    if (readingTopics.has(question.topic) || !question.names.some(isBarred)) return this.#ask(question);
+    const refused = question.names.filter(isBarred).map((name) => ({ name, fault: `node ${name} only observes` }));
+    const names = question.names.filter((name) => !isBarred(name));
+    return this.#ask({ ...question, names }).then((replies) => [...refused, ...replies]);
+  }
+
+  async #ask({ names, topic, body, withinMs }: Question): Promise<readonly Reply[]> {
     const asked = names.flatMap((name) => this.#sessions.get(name) ?? []);
     const now = this.#timers.now();
     if (topic === "telemetry") return asked.flatMap((session) => newestSample(session, now) ?? []);

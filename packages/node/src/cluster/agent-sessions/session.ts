@@ -9,6 +9,8 @@ export interface Session {
   readonly link: Link;
   readonly certificate: AgentCertificate;
   readonly boot: string;
+  /** Its agent only observes. */
+  readonly observeOnly?: boolean;
   /** The feature level at which its view is rendered. */
   readonly level: number;
   /** Each thing of its view as it was sent: its JSON, or the feature level that the agent would need to read it. */

@@ -16,6 +16,9 @@ type Viewed = Noun & { readonly view: NounView };
 type Rendered = string | number | undefined;
 type Changes = Map<string, Rendered>;
 
+/** All that an agent gets which only observes. No rule gives it more; this holds also if one did. */
+const ofObservers = /^(?:agent|generation|node|node-facts)\//;
+
 export class Views {
   readonly #world: World;
   readonly #nouns: ReadonlyMap<string, Viewed>;
@@ -118,6 +121,7 @@ export class Views {
   #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean): void {
     const [things, removed, refused]: [string[], string[], string[]] = [[], [], []];
     for (const [thing, rendered] of changes) {
+      if (session.observeOnly === true && !ofObservers.test(thing)) continue;
       this.#record(session, thing, rendered);
       if (rendered === undefined) removed.push(JSON.stringify(thing));
       else (typeof rendered === "number" ? refused : things).push(`${JSON.stringify(thing)}:${rendered}`);

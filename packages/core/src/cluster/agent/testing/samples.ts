@@ -26,4 +26,5 @@ export const samples = [
   events.AgentSuspected.of("a1", {}),
   events.AgentLost.of("a1", {}),
   events.AgentReturned.of("a1", {}),
+  events.AgentLimitedToObserving.of("a1", {}),
 ];
