@@ -82,6 +82,13 @@ export const tools: readonly Tool[] = [
   { for: "metrics and their rules", unpack: ["prometheus"], folder: "aether-prometheus", path: ["usr/bin"] },
   { for: "OTLP", conda: "opentelemetry-proto", folder: "aether-otlp" },
   {
+    for: "audit sinks",
+    bare: ["libgnutls30"],
+    unpack: ["rsyslog", "rsyslog-gnutls", "libestr0", "libfastjson4"],
+    folder: "aether-rsyslog",
+  },
+  { for: "what an observing agent runs and writes", bare: ["strace"] },
+  {
     for: "seeds of machines, against cloud-init and netplan",
     bare: [
       "python3-configobj",

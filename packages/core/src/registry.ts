@@ -57,7 +57,9 @@ const listed = sortNouns([
 ]).map(withSiteGates);
 
 /** For plans of objects, which see to owners themselves: its commands have every other guard. */
-export const objectRegistry: Registry = makeRegistry([...listed, alertRuleNoun(listed)].map(withObserverGuard).map(withAdminGuard));
+export const objectRegistry: Registry = makeRegistry(
+  [...listed, alertRuleNoun(listed)].map(withObserverGuard).map(withAdminGuard),
+);
 
 const nouns = [...objectRegistry.nouns.map((noun) => withOwnerGuard(objectRegistry, noun)), ownershipNoun(objectRegistry)];
 

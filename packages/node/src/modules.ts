@@ -12,6 +12,7 @@ import { sitesModule } from "./sites/module.ts";
 import { sourcesModule } from "./sources/module.ts";
 import { storageModule } from "./storage/module.ts";
 import { workloadsModule } from "./workloads/module.ts";
+import { observationModule } from "./sites/observation-module.ts";
 
 /** Started in this order and stopped in reverse. Each stands after those whose services its `start` uses at once. */
 export const modules = [
@@ -28,6 +29,7 @@ export const modules = [
   storageModule,
   deliveryModule,
   sourcesModule,
+  observationModule,
   sitesModule,
 ] as const;
 

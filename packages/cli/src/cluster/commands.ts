@@ -15,6 +15,7 @@ import { signerCommands } from "./signers/commands.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
 import { commandsByMachine } from "../metal/machine/commands.ts";
 import { nodeBootstrapCommand } from "../bundles/bootstrap/commands.ts";
+import { sinkCommands, sinkGroup } from "../sites/audit-sink/commands.ts";
 
 export const cluster: Domain = {
   heading: "Cluster",
@@ -29,7 +30,8 @@ export const cluster: Domain = {
     { path: ["cloud"], summary: "Check cloud accounts and find forgotten machines" },
     { path: ["setting"], summary: "Versioned values, replicated to every member" },
     { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
-    { path: ["cluster", "audit"], summary: "Verify that the log was not altered" },
+    { path: ["cluster", "audit"], summary: "Verify that the log was not altered, and send it to sinks" },
+    sinkGroup,
   ],
   commands: [
     ...clusterCommands,
@@ -48,6 +50,7 @@ export const cluster: Domain = {
     ...settingCommands,
     ...backupCommands,
     ...logCommands,
+    ...sinkCommands,
   ],
   completion: { kinds: ["node", "agent", "setting", "commit"], load: () => import("./completion.ts") },
 };

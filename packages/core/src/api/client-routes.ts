@@ -330,6 +330,11 @@ export const clientRoutes = {
     resume: "POST /v1/receivers/{name}/resume",
     test: "POST /v1/receivers/{name}/test",
   },
+  auditSinks: {
+    list: "GET /v1/audit-sinks",
+    set: "PUT /v1/audit-sinks/{name}",
+    remove: "DELETE /v1/audit-sinks/{name}",
+  },
   migrations: {
     start: "PUT /v1/migrations/{id}",
     get: "GET /v1/migrations/{id}",
@@ -455,6 +460,9 @@ export const clientRoutes = {
     make: "POST /v1/objects/plan",
     apply: "PUT /v1/objects",
   },
+  siteStatus: {
+    get: "GET /v1/site-status",
+  },
   log: {
     history: "GET /v1/history/{noun}/{id...}",
     auction: "GET /v1/auctions/{id}",
@@ -531,6 +539,7 @@ export interface DeclaredGroups {
   alerts: typeof import("../monitoring/alert/routes.ts").alertRoutes;
   thresholds: typeof import("../monitoring/threshold/routes.ts").thresholdRoutes;
   receivers: typeof import("../monitoring/receiver/routes.ts").receiverRoutes;
+  auditSinks: typeof import("../sites/audit-sink/routes.ts").auditSinkRoutes;
   migrations: typeof import("../maintenance/migration/routes.ts").migrationRoutes;
   nodeRoles: typeof import("../bundles/node-role/routes.ts").nodeRoleRoutes;
   operations: typeof import("../maintenance/operation/routes.ts").operationRoutes;
@@ -555,6 +564,7 @@ export interface DeclaredGroups {
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
+  siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
   log: typeof import("../api/log-routes.ts").logRoutes;
   feeds: typeof import("../api/log-routes.ts").feedRoutes;
   member: typeof import("../api/member-routes.ts").memberRoutes;

@@ -52,7 +52,8 @@ export class AgentFolder {
   }
 
   readIdentity = (): Promise<AgentIdentity | null> => this.read(files.identity);
-  saveIdentity = (identity: AgentIdentity): Promise<void> => this.save(files.identity, identity, identity.observeOnly ? observerFormat : format);
+  saveIdentity = (identity: AgentIdentity): Promise<void> =>
+    this.save(files.identity, identity, identity.observeOnly ? observerFormat : format);
   readView = (): Promise<View | null> => this.read(files.view);
   saveView = (view: View): Promise<void> => this.save(files.view, view);
 
@@ -93,7 +94,10 @@ export class AgentFolder {
 
   /** Writes `content` durably as JSON, with a format number and a checksum. `file` is relative to the folder. */
   save(file: string, content: unknown, version = format): Promise<void> {
-    return this.#disk.writeDurably(join(this.path, file), `${JSON.stringify({ format: version, sha256: checksum(content), content })}\n`);
+    return this.#disk.writeDurably(
+      join(this.path, file),
+      `${JSON.stringify({ format: version, sha256: checksum(content), content })}\n`,
+    );
   }
 
   /** Reads what `save` wrote. Null if the file is missing. Throws if it is damaged, or of a newer format. */

@@ -10,7 +10,14 @@ import { relayFlag } from "../agent/delivery/addresses/table.ts";
 import { proxyFlag } from "../agent/delivery/ingress/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault, type AgentHost } from "../agent/host.ts";
-import { checkedAddresses, checkedName, checkedObserveOnly, checkedToken, requireObserver, type JoinSettings } from "../agent/link/join-settings.ts";
+import {
+  checkedAddresses,
+  checkedName,
+  checkedObserveOnly,
+  checkedToken,
+  requireObserver,
+  type JoinSettings,
+} from "../agent/link/join-settings.ts";
 import { parseUpstreams } from "../agent/delivery/dns/resolv-conf.ts";
 import { serveStandIn, standInFlag } from "../agent/delivery/dns/stand-in.ts";
 import { AgentProcess } from "../agent/process.ts";
@@ -214,7 +221,12 @@ function parseOptions(args: readonly string[], env: NodeJS.ProcessEnv): { path: 
 function joinSettings(folder: AgentFolder, addresses: readonly string[], env: NodeJS.ProcessEnv): JoinSettings {
   const token = given(env["AETHER_TOKEN"]) ?? tokenIn(given(env["AETHER_TOKEN_FILE"]));
   if (token !== undefined && addresses.length > 0)
-    return { addresses, token: checkedToken(token), name: checkedName(given(env["AETHER_NODE_NAME"])), observeOnly: checkedObserveOnly(env["AETHER_OBSERVE_ONLY"]) };
+    return {
+      addresses,
+      token: checkedToken(token),
+      name: checkedName(given(env["AETHER_NODE_NAME"])),
+      observeOnly: checkedObserveOnly(env["AETHER_OBSERVE_ONLY"]),
+    };
   const hint = "set AETHER_JOIN, and AETHER_TOKEN or AETHER_TOKEN_FILE";
   throw new AgentFault("configuration", `the agent in ${folder.path} has not joined a cluster`, hint);
 }

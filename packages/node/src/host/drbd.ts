@@ -39,7 +39,8 @@ const count = (text = ""): number => (/^\d{1,12}$/.test(text) ? Number(text) : 0
 /** `events`: the output of `drbdsetup events2 --now --statistics all`. Throws if it is incomplete, which would look like fewer devices. */
 export function parseDrbdState(events: string, procDrbd: string): DrbdState {
   const lines = events.split("\n").map(parseDrbdEvent);
-  if (!lines.some(({ verb, object }) => verb === "exists" && object === "-")) throw new Error("the output of drbdsetup is incomplete");
+  if (!lines.some(({ verb, object }) => verb === "exists" && object === "-"))
+    throw new Error("the output of drbdsetup is incomplete");
   const byObject = Map.groupBy(lines, ({ verb, object, fields }) => `${verb} ${object} ${fields.get("name")}`);
   // No event has the protocol. /proc/drbd has it in 8.4, and lists no devices in 9.
   const found = procDrbd.matchAll(/^ *(\d+): cs:\S+ ro:\S+ ds:\S+ ([ABC]) /gm);
@@ -52,7 +53,9 @@ export function parseDrbdState(events: string, procDrbd: string): DrbdState {
       const all = (object: string) => byObject.get(`exists ${object} ${resource}`) ?? [];
       const peers = all("connection").map((connection): DrbdPeer => {
         const name = peerName(connection);
-        const own = all("peer-device").find((one) => peerName(one) === name && count(one.fields.get("volume")) === volume)?.fields;
+        const own = all("peer-device").find(
+          (one) => peerName(one) === name && count(one.fields.get("volume")) === volume,
+        )?.fields;
         const bytes = 1024 * count(own?.get("out-of-sync"));
         if (bytes > 0) outOfSyncBytes.set(peerKey({ resource, volume }, { name }), bytes);
         return {

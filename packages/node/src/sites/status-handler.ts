@@ -30,5 +30,9 @@ export const siteStatusHandler = handle(siteStatusRoutes.routes.get, async ({ st
     const isSilent = asked.has(node) && !samples.has(node) && !isUnknown(facts.bonds);
     return isSilent ? unknownFacts("its agent does not answer") : facts;
   });
-  return { index: store.applied, ...status, nodes: status.nodes.map((node) => ({ ...node, ...(samples.get(node.name) ?? noSamples) })) };
+  return {
+    index: store.applied,
+    ...status,
+    nodes: status.nodes.map((node) => ({ ...node, ...(samples.get(node.name) ?? noSamples) })),
+  };
 });

@@ -7,7 +7,12 @@ import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
 import { isFinal } from "@aether/node/internal/agent/link/join";
 import { joinCluster } from "@aether/node/internal/agent/link/join-cluster";
-import { checkedAddresses, checkedObserveOnly, checkedToken, requireObserver } from "@aether/node/internal/agent/link/join-settings";
+import {
+  checkedAddresses,
+  checkedObserveOnly,
+  checkedToken,
+  requireObserver,
+} from "@aether/node/internal/agent/link/join-settings";
 import type { AgentIdentity, Ending } from "@aether/node/internal/agent/ports";
 import { version } from "@aether/node/internal/base/process/version";
 import { releaseToRun } from "@aether/node/internal/cluster/upgrade/agent-programs";

@@ -13,7 +13,8 @@ const answerMs = 2_000;
 /** `aether cluster audit verify`: exit code 0 only when every digest and every signature in the range is right. */
 export const run: Run = async (call, shell) => {
   if (call.texts("file").length > 0) return (await import("../../sites/audit-sink/verify-copy.ts")).run(call, shell);
-  if (call.text("ca") !== undefined) throw usage("--ca is for the files of a sink", "aether cluster audit verify FILE --ca ca.pem");
+  if (call.text("ca") !== undefined)
+    throw usage("--ca is for the files of a sink", "aether cluster audit verify FILE --ca ca.pem");
   const connection = await connect(call, shell);
   const member = call.text("member");
   const api = member === undefined ? connection.api : await memberApi(connection, member);

@@ -45,7 +45,8 @@ export const logCommands: readonly CommandSpec[] = [
   {
     path: ["cluster", "audit", "verify"],
     summary: "Prove that the log is unbroken and was signed by members",
-    about: "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA. " +
+    about:
+      "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA. " +
       "With files it verifies an audit sink's copy, and needs no cluster.",
     examples: [
       { line: "aether cluster audit verify", about: "everything that is still held" },

@@ -50,7 +50,8 @@ export function planAgents<N extends AgentNode>(nodes: readonly N[], { release, 
     // With --back no agent gets a newer version. Without it, an agent that is newer than the release stays: it came with its machine's system
     // or package.
     if (isSameRelease(own?.id ?? version, release) || (back ? order < 0 : order > 0)) continue;
-    if (node.agent?.observeOnly) plan.left.push(leave(node, "it only observes", "install the release on its host, then: aether agent join"));
+    if (node.agent?.observeOnly)
+      plan.left.push(leave(node, "it only observes", "install the release on its host, then: aether agent join"));
     else if (contact !== "reachable") plan.left.push(leave(node, `it is ${contact}`, "run this again when it is back"));
     else if (level < agentUpgradeLevel) plan.old.push(node);
     // An agent that goes back has kept the old release, so it needs no bundle.

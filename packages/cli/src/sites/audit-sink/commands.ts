@@ -2,7 +2,10 @@
 import type { CommandSpec, Group } from "../../base/terminal/command.ts";
 import { detach, duration, file, tableAndJson, texts, timeout, yes } from "../../base/terminal/flags.ts";
 
-export const sinkGroup: Group = { path: ["cluster", "audit", "sink"], summary: "Send the audit chain to a file, syslog or HTTPS" };
+export const sinkGroup: Group = {
+  path: ["cluster", "audit", "sink"],
+  summary: "Send the audit chain to a file, syslog or HTTPS",
+};
 
 const name = { name: "name", about: "of the sink" };
 

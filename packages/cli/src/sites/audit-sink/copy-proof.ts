@@ -69,7 +69,8 @@ export class CopyProof {
     const record = parseJson(line.slice(start));
     const { part, data, ...head } = isRecord(record) ? record : {};
     const { cluster, index, term, kind, before, parts } = head;
-    const isWhole = isCount(index) && isCount(term) && isCount(kind) && kind < 256 && isDigest(before) && typeof data === "string";
+    const isWhole =
+      isCount(index) && isCount(term) && isCount(kind) && kind < 256 && isDigest(before) && typeof data === "string";
     const isPart = isCount(part) && isCount(parts) && part >= 1 && part <= parts && parts <= partsMax;
     if (!isWhole || !isPart || typeof cluster !== "string" || !/^[0-9a-f]{32}$/.test(cluster)) return void this.#damagedLines++;
     if (index < this.#range.from || index > this.#range.to) return;
@@ -86,9 +87,15 @@ export class CopyProof {
   result(): CopyVerdict {
     // The rest of an entry that was sent twice is harmless. Any other is a text for people that no digest covers.
     for (const [key, { cluster, index }] of this.#open)
-      if (this.#clusters.get(cluster)?.get(index)?.head !== key) this.#fault(`entry ${index} lacks a part, or a part was altered`);
+      if (this.#clusters.get(cluster)?.get(index)?.head !== key)
+        this.#fault(`entry ${index} lacks a part, or a part was altered`);
     const runs = [...this.#clusters].flatMap(([cluster, links]) => this.#runsOf(cluster, links));
-    return { verified: runs.length > 0 && this.#faults.size === 0, runs, faults: [...this.#faults], damagedLines: this.#damagedLines };
+    return {
+      verified: runs.length > 0 && this.#faults.size === 0,
+      runs,
+      faults: [...this.#faults],
+      damagedLines: this.#damagedLines,
+    };
   }
 
   #fault(text: string): void {
@@ -101,7 +108,9 @@ export class CopyProof {
     const links = this.#clusters.get(cluster) ?? new Map<number, Link>();
     const known = links.get(index);
     if (known !== undefined)
-      return known.after === after && known.head === head ? undefined : this.#fault(`entry ${index} is in the copy in two different forms`);
+      return known.after === after && known.head === head
+        ? undefined
+        : this.#fault(`entry ${index} is in the copy in two different forms`);
     this.#clusters.set(cluster, links.set(index, { before, after, head }));
     this.size += 1;
     try {
@@ -141,7 +150,8 @@ export class CopyProof {
     let [index, chain, checkpoints, foreign] = [from, from === 1 ? hex(chainGenesis) : links.get(from)?.before, 0, 0];
     let signedUpTo: number | null = null;
     for (let link = links.get(index); link !== undefined; link = links.get(++index)) {
-      if (link.before !== chain) this.#fault(`the chain breaks between entries ${index - 1} and ${index}: one of them was altered`);
+      if (link.before !== chain)
+        this.#fault(`the chain breaks between entries ${index - 1} and ${index}: one of them was altered`);
       chain = link.after;
       if (link.signs === "foreign") foreign = index;
       // A checkpoint for an entry before the run has nothing to be compared with.
@@ -152,7 +162,8 @@ export class CopyProof {
     }
     if (foreign > (signedUpTo ?? 0))
       this.#fault(`the checkpoint in entry ${foreign} is of another CA; after a rotation of the secret, give the newest CA`);
-    else if (signedUpTo === null) this.#fault(`no checkpoint covers entries ${from} to ${index - 1}; one follows a change within a minute`);
+    else if (signedUpTo === null)
+      this.#fault(`no checkpoint covers entries ${from} to ${index - 1}; one follows a change within a minute`);
     return { cluster, from, to: index - 1, chain: chain ?? "", checkpoints, signedUpTo };
   }
 }

@@ -40,7 +40,8 @@ export const set = command(async (api, call, shell) => {
   const sink = await waitFor<SinkAnswer>({ ...waiting, say: (text) => progress.say(text) }, async () => {
     const found = (await clientOf(api).auditSinks.list()).sinks.find((one) => one.name === name);
     if (found === undefined) throw new Failure(exit.notFound, `the sink ${name} was removed meanwhile`, help);
-    if (found.fault !== null) throw new Failure(exit.failed, `the sink ${name} is saved, but fails: ${printable(found.fault)}`, watch);
+    if (found.fault !== null)
+      throw new Failure(exit.failed, `the sink ${name} is saved, but fails: ${printable(found.fault)}`, watch);
     return found.state === "current" ? { ready: found } : { waiting: `sent up to entry ${found.cursor} of ${index}` };
   }).finally(() => progress.end());
   return [{ index, sink }, `the sink ${name} has the log up to entry ${sink.cursor}`];
@@ -54,7 +55,7 @@ export const list = command(async (api, _call, shell) => {
 
 export const remove = command(async (api, call, shell) => {
   const name = checked(call, "the name", SinkName, call.arg("name"));
-  await confirm(call, shell, `Send no more of the audit chain to ${name}?`);
+  await confirm(shell, `The sink ${name} will get no more of the audit chain`, call.switched("yes"));
   const { index } = await clientOf(api).auditSinks.remove(once({ params: { name } }));
   return [{ index }, `the sink ${name} is removed`];
 });
@@ -86,7 +87,8 @@ function parseTarget(call: Invocation): SinkTarget {
   const [given, caFile] = [call.arg("target"), call.text("ca")];
   const url = URL.parse(given);
   const type = given.startsWith("/") ? "file" : url?.protocol === "tls:" ? "syslog" : url?.protocol === "https:" ? "https" : null;
-  if (type === null) throw usage("the target must be an absolute folder, tls://HOST[:PORT] for syslog, or https://HOST/PATH", help);
+  if (type === null)
+    throw usage("the target must be an absolute folder, tls://HOST[:PORT] for syslog, or https://HOST/PATH", help);
   const [headers, clientCertificate] = [call.texts("header"), call.switched("client-certificate")];
   if (headers.length > 0 && type !== "https") throw usage("--header is only for HTTPS", help);
   if (clientCertificate && type !== "syslog") throw usage("--client-certificate is only for syslog", help);
@@ -97,7 +99,12 @@ function parseTarget(call: Invocation): SinkTarget {
   if (typeof ca === "object") throw usage(`--ca: ${ca.fault}`, help);
   const trust = ca === undefined ? {} : { ca };
   if (type === "syslog")
-    return { type, address: checked(call, "the target", SyslogAddress, `${url.hostname}:${url.port || 6514}`), clientCertificate, ...trust };
+    return {
+      type,
+      address: checked(call, "the target", SyslogAddress, `${url.hostname}:${url.port || 6514}`),
+      clientCertificate,
+      ...trust,
+    };
   return {
     type,
     url: checked(call, "the target", SinkUrl, url.origin + url.pathname),

@@ -33,7 +33,11 @@ export const run: Run = async (call, shell) => {
   const result = proof.result();
   if (call.output === "json") shell.out(`${JSON.stringify(result)}\n`);
   if (result.runs.length === 0 && result.faults.length === 0)
-    throw new Failure(exit.failed, "the files hold no audit records", "they must be UTF-8 or .gz, with each record's JSON as it was sent");
+    throw new Failure(
+      exit.failed,
+      "the files hold no audit records",
+      "they must be UTF-8 or .gz, with each record's JSON as it was sent",
+    );
   if (!result.verified)
     throw new Failure(
       exit.failed,
@@ -59,7 +63,10 @@ async function addPath(proof: CopyProof, path: string, report: (text: string) =>
     }
   } catch (error) {
     if (error instanceof Failure) throw error;
-    throw usage(`cannot read ${printable(path)}: ${printable(errorText(error))}`, "name the files or the folder that a sink has written");
+    throw usage(
+      `cannot read ${printable(path)}: ${printable(errorText(error))}`,
+      "name the files or the folder that a sink has written",
+    );
   }
 }
 
@@ -70,7 +77,10 @@ async function addLines(proof: CopyProof, stream: Readable, report: () => void):
     rest = (lines.pop() ?? "").slice(-lineCharsMax);
     for (const line of lines) proof.add(line);
     if (proof.size > entriesMax)
-      throw usage(`the copy has more than ${entriesMax} entries`, "verify it in parts that overlap, with --from-index and --to-index");
+      throw usage(
+        `the copy has more than ${entriesMax} entries`,
+        "verify it in parts that overlap, with --from-index and --to-index",
+      );
     report();
   }
   proof.add(rest);

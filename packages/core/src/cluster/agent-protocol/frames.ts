@@ -42,7 +42,15 @@ const ofAgent = {
 };
 
 const ofMember = {
-  joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text, observeOnly: optional(flag) },
+  joined: {
+    name: text,
+    clusterId: text,
+    origin: text,
+    generation: count,
+    ca: text,
+    certificate: text,
+    observeOnly: optional(flag),
+  },
   view: { epoch, level: count, whole: flag, things: isRecord, removed: texts, refused: isRecord },
   broadcast: { whole: flag, things: isRecord, removed: texts },
   confirmed: {

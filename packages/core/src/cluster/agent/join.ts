@@ -20,7 +20,8 @@ export const joinRules = [
     const name = known?.name ?? id;
     const row = world.get(agents, name)?.row;
     // A repeated join, by a host that missed the answer: its key is already on record.
-    if (known?.hash === hash && row?.key === key && agentLifecycle(row) === "active") return { events: [], answer: { name, ...(row.observeOnly && { observeOnly: true }) } };
+    if (known?.hash === hash && row?.key === key && agentLifecycle(row) === "active")
+      return { events: [], answer: { name, ...(row.observeOnly && { observeOnly: true }) } };
     const token = usableToken(world, hash, at);
     if ("rejected" in token) return token;
     if (row?.key === key)
@@ -34,7 +35,11 @@ export const joinRules = [
     const refusal = nameRefusal(world, name, row, token.name !== null) ?? tooMany(world, 1);
     if (refusal !== null) return refusal;
     if (observeOnly && isReserved(world, name, row))
-      return reject("conflict", `${name} is one of the cluster's own nodes, which cannot only observe`, "use a token for another name");
+      return reject(
+        "conflict",
+        `${name} is one of the cluster's own nodes, which cannot only observe`,
+        "use a token for another name",
+      );
     const joined = AgentJoined.of(name, { key, token: tokenId, profile: token.profile, address });
     const limited = observeOnly ? [AgentLimitedToObserving.of(name, {})] : [];
     const answer = { name, ...(observeOnly && { observeOnly }) };

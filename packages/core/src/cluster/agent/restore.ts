@@ -7,7 +7,15 @@ import type { Noun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { drainObstacle, isMachineDrain, isOperationDrain } from "../member/borrowed-drain.ts";
 import { isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
-import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentLimitedToObserving, AgentRestored, AgentRevoked, Desired } from "./events.ts";
+import {
+  AgentDrainCancelled,
+  AgentDrainStarted,
+  AgentLabelled,
+  AgentLimitedToObserving,
+  AgentRestored,
+  AgentRevoked,
+  Desired,
+} from "./events.ts";
 import { isDrained } from "./transitions.ts";
 
 const decode = Schema.decodeUnknownResult(Desired);
@@ -16,7 +24,11 @@ export const agentBackup: NonNullable<Noun<AgentRow>["backup"]> = {
   folder: "agents",
   v: 1,
   upcast: {},
-  wanted: (row) => ({ ...toDesiredState(row), ...(row.managed ? { managed: true } : {}), ...(row.observeOnly && { observeOnly: true }) }),
+  wanted: (row) => ({
+    ...toDesiredState(row),
+    ...(row.managed ? { managed: true } : {}),
+    ...(row.observeOnly && { observeOnly: true }),
+  }),
   observed: ({ key: _key, profile: _profile, reason: _reason, revoked: _revoked, ...observed }) => observed,
   row: (wanted, observed) => ({
     ...(wanted as Desired),

@@ -119,7 +119,9 @@ export const agents: Table<
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
       ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
-      ...(agentLifecycle(row) === "active" && !row.observeOnly && (row.duty !== "on-duty" || row.contact !== "reachable") ? ["unavailable"] : []),
+      ...(agentLifecycle(row) === "active" && !row.observeOnly && (row.duty !== "on-duty" || row.contact !== "reachable")
+        ? ["unavailable"]
+        : []),
       // Feature level 6 brought the checks that a node makes by itself, such as those of signatures.
       ...(agentLifecycle(row) === "active" && (row.report?.state.level ?? 6) < 6 ? ["no-guards"] : []),
       ...routingKeys(row),

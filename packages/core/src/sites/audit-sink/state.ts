@@ -31,7 +31,16 @@ export function evolveSink(row: SinkRow | undefined, event: SinkEvent, { index, 
     const { spec } = event;
     if (row !== undefined && isSameJson(row.spec.target, spec.target)) return { ...row, spec };
     // A target is behind until it has taken something. A new one does not restart the count, or it would open the gate.
-    return { createdAt: at, cursor: 0, gap: null, ...row, spec, revision: index, behindSince: row?.behindSince ?? at, fault: null };
+    return {
+      createdAt: at,
+      cursor: 0,
+      gap: null,
+      ...row,
+      spec,
+      revision: index,
+      behindSince: row?.behindSince ?? at,
+      fault: null,
+    };
   }
   if (row === undefined) throw new Error(`${event.type} of audit sink ${event.id}, which does not exist`);
   switch (event.type) {

@@ -28,8 +28,12 @@ const copiesMax = 3;
 /** The nodes that replicate with this one, as far as the names of their resources tell. */
 export function replicationPeers(world: World, node: string): readonly string[] {
   const row = world.get(nodeFacts, node)?.row;
-  const shared = (row === undefined ? [] : resourcesOf(row)).filter((one) => world.countBy(nodeFacts, "resource", one) <= copiesMax);
-  return [...new Set(shared.flatMap((one) => world.by(nodeFacts, "resource", one).map(({ id }) => id)))].filter((id) => id !== node);
+  const shared = (row === undefined ? [] : resourcesOf(row)).filter(
+    (one) => world.countBy(nodeFacts, "resource", one) <= copiesMax,
+  );
+  return [...new Set(shared.flatMap((one) => world.by(nodeFacts, "resource", one).map(({ id }) => id)))].filter(
+    (id) => id !== node,
+  );
 }
 
 /**
@@ -62,10 +66,13 @@ export const outOfSyncFault = (device: DrbdDevice): string | null =>
 export function copyFault(device: DrbdDevice): string | null {
   const name = `DRBD resource ${deviceName(device)}`;
   if (device.suspended) return `${name} has suspended its I/O`;
-  if (device.disk !== "UpToDate" && !device.client && !device.peers.some(isResyncing)) return `the disk of ${name} is ${device.disk}`;
+  if (device.disk !== "UpToDate" && !device.client && !device.peers.some(isResyncing))
+    return `the disk of ${name} is ${device.disk}`;
   return firstFault(device.peers, (peer) => {
     if (!isReplicating(peer)) return `${name} does not replicate to ${peer.name}: it is ${peer.connection}`;
-    return peer.disk === "UpToDate" || peer.client || isResyncing(peer) ? null : `the disk of ${name} on ${peer.name} is ${peer.disk}`;
+    return peer.disk === "UpToDate" || peer.client || isResyncing(peer)
+      ? null
+      : `the disk of ${name} on ${peer.name} is ${peer.disk}`;
   });
 }
 

@@ -4,7 +4,16 @@ import type { DrbdDevice, DrbdPeer, Unknown } from "./events.ts";
 
 export const factsInView = viewKey<{ readonly contact: number }>("node-facts");
 
-export const factLimits = { bonds: 32, ports: 32, devices: 128, peers: 31, tools: 8, nameChars: 128, stateChars: 40, whyChars: 200 };
+export const factLimits = {
+  bonds: 32,
+  ports: 32,
+  devices: 128,
+  peers: 31,
+  tools: 8,
+  nameChars: 128,
+  stateChars: 40,
+  whyChars: 200,
+};
 
 /** An agent reports a reading that is older than this as unknown. */
 export const freshMs = 30_000;
@@ -22,10 +31,13 @@ export interface FactSamples {
   readonly outOfSyncBytes: Readonly<Record<string, number>>;
 }
 
-export const peerKey = ({ resource, volume }: Pick<DrbdDevice, "resource" | "volume">, { name }: Pick<DrbdPeer, "name">): string =>
-  `${resource}/${volume}/${name}`;
+export const peerKey = (
+  { resource, volume }: Pick<DrbdDevice, "resource" | "volume">,
+  { name }: Pick<DrbdPeer, "name">,
+): string => `${resource}/${volume}/${name}`;
 
 export const isUnknown = (facts: readonly unknown[] | Unknown): facts is Unknown => !Array.isArray(facts);
 
 /** DRBD detects a split brain during its handshake, when it already says `Connected`. Only replication proves that it has ended. */
-export const isReplicating = ({ connection, replication }: DrbdPeer): boolean => connection === "Connected" && replication !== "Off";
+export const isReplicating = ({ connection, replication }: DrbdPeer): boolean =>
+  connection === "Connected" && replication !== "Off";

@@ -42,7 +42,12 @@ const guarded = (type: CommandType): CommandType => ({
     if ("rejected" in decision)
       return (decision.reason === "not_found" ? firstRefusal(world, [command["node"], command["to"]]) : null) ?? decision;
     if (context.actor.role !== "operator") return decision;
-    return firstRefusal(world, decision.events.flatMap((event) => nodesOf.get(event.type)?.(event) ?? [])) ?? decision;
+    return (
+      firstRefusal(
+        world,
+        decision.events.flatMap((event) => nodesOf.get(event.type)?.(event) ?? []),
+      ) ?? decision
+    );
   },
 });
 

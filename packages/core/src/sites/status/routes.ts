@@ -12,7 +12,12 @@ export const SiteStatusAnswer = named(
   Schema.Struct({
     index: Count,
     phase: Schema.Literals(sitePhases),
-    flags: Schema.Struct({ degraded: Schema.Boolean, upgrading: Schema.Boolean, resyncing: Schema.Boolean, splitBrain: Schema.Boolean }),
+    flags: Schema.Struct({
+      degraded: Schema.Boolean,
+      upgrading: Schema.Boolean,
+      resyncing: Schema.Boolean,
+      splitBrain: Schema.Boolean,
+    }),
     problems: Schema.Array(Schema.Struct({ node: Schema.String, text: Schema.String })),
     nodes: Schema.Array(Schema.Struct({ name: Schema.String, observeOnly: Schema.Boolean, ...Facts.fields, ...Samples.fields })),
   }),
@@ -25,7 +30,8 @@ export const siteStatusRoutes = routeGroup("siteStatus", "This cluster as a site
     path: "/v1/site-status",
     roles: readers,
     summary: "The phase, and each node's facts with their ages",
-    description: "Facts that are old are `{unknown: WHY}`. `agesMs` is by `bonds`, `drbd` and `tool/NAME`, `outOfSyncBytes` by `RESOURCE/VOLUME/PEER`.",
+    description:
+      "Facts that are old are `{unknown: WHY}`. `agesMs` is by `bonds`, `drbd` and `tool/NAME`, `outOfSyncBytes` by `RESOURCE/VOLUME/PEER`.",
     success: SiteStatusAnswer,
   }),
 });

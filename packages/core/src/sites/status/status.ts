@@ -36,7 +36,9 @@ export function siteStatus(world: World, read: typeof factsOf = factsOf): SiteSt
   const nodes = world
     .by(agents, "standing", "active")
     // A drained node may be switched off.
-    .filter(({ row }) => row.report !== null && (row.contact === "reachable" || row.duty === "on-duty" || row.duty === "draining"))
+    .filter(
+      ({ row }) => row.report !== null && (row.contact === "reachable" || row.duty === "on-duty" || row.duty === "draining"),
+    )
     .map(({ id, row }): SiteNode => ({ name: id, observeOnly: row.observeOnly === true, ...read(world, id) }));
   const silentMembers = joinedMembers(world).filter(({ contact, duty }) => contact === "lost" && duty === "on-duty");
   const problems = [
@@ -47,7 +49,9 @@ export function siteStatus(world: World, read: typeof factsOf = factsOf): SiteSt
   const flags = {
     degraded: problems.length > 0,
     upgrading:
-      world.by(operations, "is", "open").some(({ row }) => upgradeKinds.has(row.kind) && (!row.policy.approval || row.approved !== null)) ||
+      world
+        .by(operations, "is", "open")
+        .some(({ row }) => upgradeKinds.has(row.kind) && (!row.policy.approval || row.approved !== null)) ||
       nodes.some(({ tools }) => known(tools).some(({ health }) => health === "busy")),
     resyncing: peers.some(isResyncing),
     splitBrain: peers.some(({ splitBrain }) => splitBrain),
@@ -75,6 +79,7 @@ function phaseOf(nodes: readonly SiteNode[], flags: SiteStatus["flags"]): SitePh
   if (flags.upgrading) return "upgrading";
   if (flags.resyncing) return "recovering";
   const devices = nodes.flatMap(({ drbd }) => known(drbd));
-  const isMulti = devices.length === 0 ? nodes.length > 1 : devices.some(({ peers }) => peers.some(({ disk }) => disk === "UpToDate"));
+  const isMulti =
+    devices.length === 0 ? nodes.length > 1 : devices.some(({ peers }) => peers.some(({ disk }) => disk === "UpToDate"));
   return isMulti ? "multi-node" : "single-node";
 }

@@ -34,12 +34,22 @@ export const isFinal = ({ reason }: JoinRefusal): boolean => final.has(reason);
 const attemptMs = 15_000;
 
 export async function joinOnce(r: JoinRequest): Promise<AgentIdentity | JoinRefusal> {
-  const frame: AgentFrame = { t: "join", secret: r.token.secret, name: r.name, request: await certificateRequest(r.key, r.name), ...(r.observeOnly === true && { observeOnly: true }) };
+  const frame: AgentFrame = {
+    t: "join",
+    secret: r.token.secret,
+    name: r.name,
+    request: await certificateRequest(r.key, r.name),
+    ...(r.observeOnly === true && { observeOnly: true }),
+  };
   const first = await exchange(r.address, r, frame);
   return "reason" in first && first.reason === "api_port" ? exchange(agentAddressOf(r.address), r, frame) : first;
 }
 
-function exchange(address: string, { token, signal, observeOnly }: JoinRequest, join: AgentFrame): Promise<AgentIdentity | JoinRefusal> {
+function exchange(
+  address: string,
+  { token, signal, observeOnly }: JoinRequest,
+  join: AgentFrame,
+): Promise<AgentIdentity | JoinRefusal> {
   return new Promise((resolve) => {
     const finish = (result: AgentIdentity | JoinRefusal): void => {
       clearTimeout(timer);

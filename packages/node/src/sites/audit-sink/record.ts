@@ -18,7 +18,8 @@ const eventsMax = 8;
 const textCharsMax = 160;
 
 /** Null for the entries that are internal to Raft. */
-export const payloadOf = ({ kind, data }: RawEntry): EntryPayload | null => (kind === 0 && data.length > 0 ? decodeEntry(data) : null);
+export const payloadOf = ({ kind, data }: RawEntry): EntryPayload | null =>
+  kind === 0 && data.length > 0 ? decodeEntry(data) : null;
 
 const plain = (text: string): string => text.slice(0, textCharsMax).replaceAll(/[^ -~]/g, "?");
 
@@ -32,7 +33,16 @@ export function headOf(cluster: string, before: string, entry: RawEntry, payload
     events: payload.events.slice(0, eventsMax).map(({ type, id }) => plain(`${type} ${id}`)),
     eventCount: payload.events.length,
   };
-  return { aetherAudit: 1, cluster, index, term, kind, before, ...summary, parts: Math.max(1, Math.ceil(data.length / partBytes)) };
+  return {
+    aetherAudit: 1,
+    cluster,
+    index,
+    term,
+    kind,
+    before,
+    ...summary,
+    parts: Math.max(1, Math.ceil(data.length / partBytes)),
+  };
 }
 
 /** `before`: the chain's digest before the entry, in hex. The lines are ASCII. */

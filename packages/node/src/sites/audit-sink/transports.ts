@@ -23,17 +23,29 @@ type Of<T extends SinkTarget["type"]> = Extract<SinkTarget, { readonly type: T }
 const sendMs = 60_000;
 const silenceMs = 15_000;
 
-export async function sendLines(sender: Sender, target: SinkTarget, lines: readonly string[], stopped: AbortSignal): Promise<void> {
+export async function sendLines(
+  sender: Sender,
+  target: SinkTarget,
+  lines: readonly string[],
+  stopped: AbortSignal,
+): Promise<void> {
   const late = Promise.withResolvers<never>();
   const deadline = new AbortController();
   const signal = AbortSignal.any([stopped, deadline.signal]);
-  const timer = setTimeout(() => deadline.abort(new Error(`it has not taken a batch within ${sendMs / 1_000} s`)), sendMs).unref();
+  const timer = setTimeout(
+    () => deadline.abort(new Error(`it has not taken a batch within ${sendMs / 1_000} s`)),
+    sendMs,
+  ).unref();
   const giveUp = (): void => late.reject(signal.reason);
   signal.addEventListener("abort", giveUp);
   try {
     signal.throwIfAborted();
     if (target.type === "file") await Promise.race([appendToFile(sender, target, lines), late.promise]);
-    else await Promise.race([target.type === "syslog" ? toSyslog(sender, target, lines, signal) : post(sender, target, lines, signal), late.promise]);
+    else
+      await Promise.race([
+        target.type === "syslog" ? toSyslog(sender, target, lines, signal) : post(sender, target, lines, signal),
+        late.promise,
+      ]);
   } finally {
     clearTimeout(timer);
     signal.removeEventListener("abort", giveUp);
@@ -61,7 +73,9 @@ async function appendToFile({ cluster, node }: Sender, { folder }: Of<"file">, l
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
-    throw new Error(code === "ENOENT" ? `${node} has no folder ${folder}` : `${node} cannot write in ${folder}: ${code}`, { cause: error });
+    throw new Error(code === "ENOENT" ? `${node} has no folder ${folder}` : `${node} cannot write in ${folder}: ${code}`, {
+      cause: error,
+    });
   } finally {
     isWriting = false;
   }
@@ -106,7 +120,9 @@ function toSyslog({ node, tls }: Sender, target: Of<"syslog">, lines: readonly s
     const began = performance.now();
     let isSent = false;
     socket.setTimeout(silenceMs, () => fail(new Error(`it was silent for ${silenceMs / 1_000} s`)));
-    socket.on("error", fail).on("end", () => (isSent ? resolve() : fail(new Error("it closed the connection before the batch's end"))));
+    socket
+      .on("error", fail)
+      .on("end", () => (isSent ? resolve() : fail(new Error("it closed the connection before the batch's end"))));
     socket.on("close", () => (signal.removeEventListener("abort", abort), reject(new Error("the connection was closed"))));
     socket.resume().once("secureConnect", () => {
       const frames = lines.map((line) => `${header.length + line.length} ${header}${line}`).join("");
@@ -124,6 +140,13 @@ async function post({ lookUp }: Sender, target: Of<"https">, lines: readonly str
   const headers: Record<string, string> = { "content-type": "application/x-ndjson" };
   for (const { name, value } of target.headers) headers[name] = (await lookUp(value)).trim();
   const limits = { withinMs: sendMs, silenceMs, bytesMax: 1024 * 1024 };
-  const { status } = await exchange(target.url, { method: "POST", headers, body: `${lines.join("\n")}\n`, ca: target.ca, signal, ...limits });
+  const { status } = await exchange(target.url, {
+    method: "POST",
+    headers,
+    body: `${lines.join("\n")}\n`,
+    ca: target.ca,
+    signal,
+    ...limits,
+  });
   if (status < 200 || status > 299) throw new Error(`it answers ${status} ${STATUS_CODES[status] ?? ""}`.trim());
 }

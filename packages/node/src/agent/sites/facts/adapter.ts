@@ -75,9 +75,15 @@ export async function readTool(name: string, { source, field, states }: Adapter)
   if (typeof found !== "string" && typeof found !== "number" && typeof found !== "boolean")
     throw new Error(`its output is no JSON with a value at ${field?.join(".")}`);
   const word = String(found).trim();
-  const state = word.replaceAll(/\p{Cc}/gu, "?").slice(0, factLimits.nameChars).toWellFormed();
+  const state = word
+    .replaceAll(/\p{Cc}/gu, "?")
+    .slice(0, factLimits.nameChars)
+    .toWellFormed();
   const health = states.get(word.toLowerCase()) ?? "unknown";
-  return { tool: { name, state, health, why: health === "unknown" ? `its adapter does not list the state "${state}"` : "" }, ageMs };
+  return {
+    tool: { name, state, health, why: health === "unknown" ? `its adapter does not list the state "${state}"` : "" },
+    ageMs,
+  };
 }
 
 const member = (value: unknown, key: string): unknown =>

@@ -5,7 +5,10 @@ import { factLimits, freshMs } from "@aether/core/internal/sites/facts/protocol"
 export type Reading<T> = { readonly value: T; readonly ageMs: number } | { readonly unknown: string };
 
 export const whyText = (error: unknown): string =>
-  errorText(error).replaceAll(/\p{Cc}/gu, " ").slice(0, factLimits.whyChars).toWellFormed();
+  errorText(error)
+    .replaceAll(/\p{Cc}/gu, " ")
+    .slice(0, factLimits.whyChars)
+    .toWellFormed();
 
 export class Source<T> {
   everyMs: number;

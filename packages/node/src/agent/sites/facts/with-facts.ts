@@ -57,6 +57,7 @@ export class WithFacts implements Work {
     } catch (error) {
       log.warn("facts-not-read", { why: errorText(error) });
     }
-    if (!this.#isClosed) this.#cancel = clock.after(tickMs[this.#collector === null ? "idle" : "collecting"], () => void this.#tick());
+    if (!this.#isClosed)
+      this.#cancel = clock.after(tickMs[this.#collector === null ? "idle" : "collecting"], () => void this.#tick());
   }
 }
