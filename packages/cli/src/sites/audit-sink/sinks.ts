@@ -33,7 +33,7 @@ export const set = command(async (api, call, shell) => {
   const name = checked(call, "the name", SinkName, call.arg("name"));
   const maxLagMs = checked(call, "--max-lag, in milliseconds", SinkSpec.fields.maxLagMs, call.duration("max-lag") ?? 300_000);
   const body = { target: parseTarget(call), maxLagMs, gate: call.switched("gate") };
-  const { index } = await clientOf(api).auditSinks.set(once({ params: { name }, body }));
+  const { index } = await clientOf(api).auditSinks.set(name, once({ body }));
   if (call.switched("detach")) return [{ index }, `the sink ${name} is saved`];
   const progress = follow(shell);
   const waiting = { what: `the sink ${name} has the log`, withinMs: call.duration("timeout") ?? 120_000, hint: watch };
@@ -56,7 +56,7 @@ export const list = command(async (api, _call, shell) => {
 export const remove = command(async (api, call, shell) => {
   const name = checked(call, "the name", SinkName, call.arg("name"));
   await confirm(shell, `The sink ${name} will get no more of the audit chain`, call.switched("yes"));
-  const { index } = await clientOf(api).auditSinks.remove(once({ params: { name } }));
+  const { index } = await clientOf(api).auditSinks.remove(name, once());
   return [{ index }, `the sink ${name} is removed`];
 });
 

@@ -33,8 +33,8 @@ function join(id: "a" | "b" | "c", more: object = {}): void {
 }
 
 function report(id: string, facts: Partial<Facts> = {}) {
-  const contact = bench.world.get(nodeFacts, id)?.row.contact;
-  return receipt("ReportNodeFacts", id, { contact, facts: { bonds: [healthyBond], drbd: [deviceWith()], tools: [], ...facts } });
+  const asked = bench.world.get(nodeFacts, id)?.row.contact;
+  return receipt("ReportNodeFacts", id, { contact: asked, facts: { bonds: [healthyBond], drbd: [deviceWith()], tools: [], ...facts } });
 }
 
 function contact(id: string, to: string): void {

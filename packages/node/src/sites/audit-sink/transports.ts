@@ -66,10 +66,10 @@ async function appendToFile({ cluster, node }: Sender, { folder }: Of<"file">, l
   const path = join(folder, `aether-audit-${cluster}-${node}.jsonl`);
   try {
     const file = await open(path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o600);
-    const isNew = await appendLines(file, lines).finally(() => file.close());
+    const isNew = await closing(file, appendLines(file, lines));
     if (!isNew) return;
     const parent = await open(folder, O_DIRECTORY);
-    await parent.sync().finally(() => parent.close());
+    await closing(parent, parent.sync());
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
@@ -78,6 +78,14 @@ async function appendToFile({ cluster, node }: Sender, { folder }: Of<"file">, l
     });
   } finally {
     isWriting = false;
+  }
+}
+
+async function closing<T>(handle: FileHandle, work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } finally {
+    await handle.close();
   }
 }
 
