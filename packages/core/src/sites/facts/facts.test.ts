@@ -34,7 +34,10 @@ function join(id: "a" | "b" | "c", more: object = {}): void {
 
 function report(id: string, facts: Partial<Facts> = {}) {
   const asked = bench.world.get(nodeFacts, id)?.row.contact;
-  return receipt("ReportNodeFacts", id, { contact: asked, facts: { bonds: [healthyBond], drbd: [deviceWith()], tools: [], ...facts } });
+  return receipt("ReportNodeFacts", id, {
+    contact: asked,
+    facts: { bonds: [healthyBond], drbd: [deviceWith()], tools: [], ...facts },
+  });
 }
 
 function contact(id: string, to: string): void {
