@@ -66,7 +66,8 @@ export const run = hostCommand(async (host, call, shell) => {
       if (typeof status === "string") continue;
       const shown = describeAgent(host, (await host.folder.readIdentity()) ?? identity, status);
       const duty = dutyWord(status.duty ?? "joining").replace("-", " ");
-      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}${identity.observeOnly ? ", only to observe" : ""}`;
+      const mode = identity.observeOnly ? ", only to observe" : "";
+      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}${mode}`;
       printResult(call, shell, { ...shown, changed }, shown.unit === null ? words : `${words}; it runs as ${shown.unit}`);
       if (!changed && order.token !== undefined) shell.err("note: the token was not used; a second agent needs another --name\n");
       if (shown.unit === null)
