@@ -19,3 +19,30 @@ operator:
     limits: { memory: 512Mi }
   nodeSelector: {}
   tolerations: []
+
+# Disks for a cluster whose Nodes are Aether's virtual machines. The Secret aether-credentials must be in the release's namespace.
+csi:
+  enabled: false
+  # Needs the VolumeSnapshot CRDs and the snapshot controller, which this chart does not install.
+  snapshots: false
+  kubeletDir: /var/lib/kubelet
+  # None of them is the cluster's default. `parameters.driver` is Aether's volume driver.
+  storageClasses:
+    - name: aether
+      reclaimPolicy: Delete
+      parameters: { driver: qcow2 }
+  sidecars:
+    provisioner: registry.k8s.io/sig-storage/csi-provisioner:v5.3.0
+    attacher: registry.k8s.io/sig-storage/csi-attacher:v4.10.0
+    resizer: registry.k8s.io/sig-storage/csi-resizer:v1.14.0
+    snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.3.0
+  controller:
+    resources:
+      requests: { cpu: 20m, memory: 96Mi }
+    nodeSelector: {}
+    tolerations: []
+  node:
+    resources:
+      requests: { cpu: 10m, memory: 64Mi }
+    nodeSelector: {}
+    tolerations: [{ operator: Exists }]

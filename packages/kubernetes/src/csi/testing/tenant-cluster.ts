@@ -1,0 +1,43 @@
+/** A real cluster of one member, n1, with the tenant `shop`, its access file, and machines of the example guest. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Operator } from "@aether/cli/internal/testing/operator";
+import { buildImage, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { vi } from "vitest";
+
+const file = readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters/start.toml"), "utf8");
+
+export class TenantCluster {
+  readonly operator = new Operator("disks", file.replace("size = 3", "size = 1"));
+  readonly accessFile = join(this.operator.folder, "access.pem");
+
+  async start(): Promise<void> {
+    buildImage();
+    this.operator.runMs = 600_000;
+    await this.aether("cluster", "bootstrap", "--config", this.operator.file);
+    await this.aether("tenant", "set", "shop");
+    await this.aether("node", "label", "n1", "allow-unconfined-tenants=yes");
+    await this.aether("operator", "add", "csi", "--tenant", "shop", "--file", this.accessFile);
+  }
+
+  async aether(...words: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.operator.run(...words);
+    if (code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${code}:\n${stdout}${stderr}`);
+    return stdout.trimEnd();
+  }
+
+  /** `settings`: more lines of its file. */
+  async runMachine(name: string, settings: string): Promise<void> {
+    const [path, { vmlinuz, initrd }] = [join(this.operator.folder, `${name}.toml`), imageFiles];
+    writeFileSync(path, `name = "${name}"\ntenant = "shop"\nkernel = "${vmlinuz}"\ninitrd = "${initrd}"\n${settings}\n`);
+    await this.aether("run", path);
+  }
+
+  inGuest = (name: string, script: string): Promise<string> => this.aether("exec", name, "--", "sh", "-ec", script);
+  untilBooted = (name: string) => vi.waitFor(() => this.inGuest(name, "true"), { timeout: 400_000, interval: 5_000 });
+
+  async dispose(): Promise<void> {
+    await this.operator.run("cluster", "destroy", "--yes");
+    await this.operator.dispose();
+  }
+}
