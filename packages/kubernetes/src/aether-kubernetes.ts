@@ -5,7 +5,9 @@ import manifest from "../../cli/package.json" with { type: "json" };
 /** `stop` is aborted by SIGTERM and SIGINT. It resolves with the exit code; what it throws is printed, with exit code 1. */
 type Main = (words: readonly string[], stop: AbortSignal) => Promise<number>;
 
-const commands: Readonly<Record<string, { readonly about: string; readonly load: () => Promise<{ readonly main: Main }> }>> = {};
+const commands: Readonly<Record<string, { readonly about: string; readonly load: () => Promise<{ readonly main: Main }> }>> = {
+  csi: { about: "the CSI driver, for disks of virtual machines", load: () => import("./csi/main.ts") },
+};
 
 const usage = `usage: aether-kubernetes COMMAND [FLAGS]
 

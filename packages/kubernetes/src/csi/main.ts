@@ -70,7 +70,9 @@ export async function main(words: readonly string[], stop: AbortSignal): Promise
   const machine = flags.node === true ? await readChassis() : undefined;
   if (machine !== undefined) {
     const own = name === undefined ? undefined : { kube: connectKube(), name };
-    services["csi.v1.Node"] = nodeService(async () => (own === undefined ? machine : withLabelledNode(machine, own.kube, own.name)));
+    services["csi.v1.Node"] = nodeService(async () =>
+      own === undefined ? machine : withLabelledNode(machine, own.kube, own.name),
+    );
   } else if (flags.node === true) {
     // A DaemonSet also runs on the cluster's other computers, and must not look broken there.
     log("warn", "no-machine-of-aether", { hint: "a q35 machine that a release before 0.6.0 has started needs a restart" });

@@ -84,7 +84,8 @@ async function listPlaces(aether: Aether, requirement: CreateVolumeRequest["acce
 /** `nodes`: those to try. Undefined among them leaves the choice to Aether. */
 async function plan(aether: Aether, { driver, from }: Asked, range: CapacityRange | null, places: readonly Place[] | undefined) {
   const snapshot = from && (await findSnapshot(aether, from));
-  if (from !== undefined && snapshot === undefined) throw new CsiError("NOT_FOUND", `there is no snapshot ${formatSnapshotId(from)}`);
+  if (from !== undefined && snapshot === undefined)
+    throw new CsiError("NOT_FOUND", `there is no snapshot ${formatSnapshotId(from)}`);
   const source = from && (await requireVolume(aether, from.volume));
   const sizeBytes = chooseSize(range, snapshot?.sizeBytes ?? source?.sizeBytes);
   if (places === undefined || isShared(source?.driver ?? driver ?? "")) return { sizeBytes, nodes: [undefined] };
@@ -101,7 +102,12 @@ const readUnlessDeleting = async (aether: Aether, id: string, signal: AbortSigna
     return volume?.deleting === true ? `${volume.node} is deleting an earlier volume ${id}` : (volume ?? null);
   })) ?? undefined;
 
-function refuseIncompatible(volume: VolumeShown, asked: Asked, range: CapacityRange | null, places: readonly Place[] | undefined) {
+function refuseIncompatible(
+  volume: VolumeShown,
+  asked: Asked,
+  range: CapacityRange | null,
+  places: readonly Place[] | undefined,
+) {
   const [{ driver, location, node, sizeBytes }, origin] = [volume, volume.standalone?.origin];
   const differences = {
     size: !isInRange(sizeBytes, range),
@@ -115,7 +121,11 @@ function refuseIncompatible(volume: VolumeShown, asked: Asked, range: CapacityRa
 }
 
 /** Resolves with the reason if that node will not do: it has left, or is in a pool that the tenant may not use. */
-async function create(aether: Aether, id: string, body: Asked & { sizeBytes: number; node?: string }): Promise<string | undefined> {
+async function create(
+  aether: Aether,
+  id: string,
+  body: Asked & { sizeBytes: number; node?: string },
+): Promise<string | undefined> {
   try {
     await aether.workloads.createVolume(id, { body });
     log("info", "volume-created", { volume: id, ...body });

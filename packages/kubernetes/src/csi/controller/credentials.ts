@@ -20,7 +20,10 @@ export async function followAccess(path: string, secret?: { kube: KubeClient; na
     if (current?.file.equals(file) === true) return current.aether;
     const given = parseAccess(file, path);
     const kept = withCertificates(given, renewed);
-    current = { file, aether: connectAether(kept.certificate.validFromDate >= given.certificate.validFromDate ? kept : given, keep) };
+    current = {
+      file,
+      aether: connectAether(kept.certificate.validFromDate >= given.certificate.validFromDate ? kept : given, keep),
+    };
     return current.aether;
   }
   await connect();

@@ -107,7 +107,10 @@ async function deleteVolume(aether: Aether, id: string): Promise<object> {
   if (catalog === undefined) return {};
   const kept = listKept(catalog);
   if (kept.length > 0)
-    throw new CsiError("FAILED_PRECONDITION", `volume ${id} is kept until its snapshots are deleted: ${kept.slice(0, 3).join(", ")}`);
+    throw new CsiError(
+      "FAILED_PRECONDITION",
+      `volume ${id} is kept until its snapshots are deleted: ${kept.slice(0, 3).join(", ")}`,
+    );
   if ((await ifFound(aether.workloads.deleteVolume(id)))?.changed === true) log("info", "volume-deleted", { volume: id });
   return {};
 }

@@ -22,7 +22,10 @@ export async function createSnapshot(aether: Aether, ref: SnapshotRef, signal: A
   // A job can fail after it has taken the snapshot, as when the machine's `after` hook does.
   const taken = await findSnapshot(aether, ref);
   if (taken !== undefined) return { snapshot: describe(volume, taken) };
-  throw new CsiError(/\bquota\b|\bfree\b/.test(fault) ? "RESOURCE_EXHAUSTED" : "INTERNAL", `the snapshot was not taken: ${fault}`);
+  throw new CsiError(
+    /\bquota\b|\bfree\b/.test(fault) ? "RESOURCE_EXHAUSTED" : "INTERNAL",
+    `the snapshot was not taken: ${fault}`,
+  );
 }
 
 export async function deleteSnapshot(aether: Aether, ref: SnapshotRef, signal: AbortSignal): Promise<void> {
@@ -36,7 +39,9 @@ export async function listSnapshots(aether: Aether, request: ListSnapshotsReques
   const catalogs = only === undefined ? await readCatalogs(aether) : [(await readCatalog(aether, only)) ?? []].flat();
   const all = catalogs
     .flatMap(({ volume, snapshots }) => snapshots.map((each) => ({ snapshot: describe(volume, each) })))
-    .filter(({ snapshot }) => [snapshot.snapshotId, ""].includes(snapshotId) && [snapshot.sourceVolumeId, ""].includes(sourceVolumeId));
+    .filter(
+      ({ snapshot }) => [snapshot.snapshotId, ""].includes(snapshotId) && [snapshot.sourceVolumeId, ""].includes(sourceVolumeId),
+    );
   return pageOf(request, all, ({ snapshot }) => snapshot.snapshotId);
 }
 

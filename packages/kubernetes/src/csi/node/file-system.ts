@@ -18,7 +18,8 @@ export async function prepareFileSystem(disk: Disk): Promise<void> {
   const handle = await open(disk.path, "r+");
   try {
     // While it is open, no other disk can get its name.
-    if ((await findDisk(disk.volume))?.name !== disk.name) throw new CsiError("ABORTED", `${disk.volume} was unplugged meanwhile`);
+    if ((await findDisk(disk.volume))?.name !== disk.name)
+      throw new CsiError("ABORTED", `${disk.volume} was unplugged meanwhile`);
     const [superblock, markAt] = [await readSuperblock(handle), (Math.floor(disk.bytes / blockBytes) - 1) * blockBytes];
     // Once it has been mounted, the last block may be part of a file.
     const isUnfinished = superblock?.wasMounted !== true && (await read(handle, markAt, blockBytes)).equals(mark);
@@ -38,8 +39,12 @@ export async function prepareFileSystem(disk: Disk): Promise<void> {
 /** Makes a mounted file system fill its disk. */
 export async function growFileSystem(disk: Disk): Promise<void> {
   const handle = await open(disk.path, "r");
-  const superblock = await readSuperblock(handle).finally(() => handle.close());
-  if (superblock !== undefined && disk.bytes - superblock.bytes >= MiB) await runProgram("resize2fs", [disk.path]);
+  try {
+    const superblock = await readSuperblock(handle);
+    if (superblock !== undefined && disk.bytes - superblock.bytes >= MiB) await runProgram("resize2fs", [disk.path]);
+  } finally {
+    await handle.close();
+  }
 }
 
 /**
@@ -49,7 +54,7 @@ export async function growFileSystem(disk: Disk): Promise<void> {
 async function refuseUnlessBlank(handle: FileHandle, { volume, bytes }: Disk): Promise<void> {
   const endBytes = Math.min(4 * MiB, bytes);
   const pieces = [0, bytes - endBytes].map((at) => ({ at, length: endBytes }));
-  for (let at = 4 * MiB; at < bytes; at *= 2) pieces.push({ at, length: Math.min(128 * 1_024, bytes - at) });
+  for (let at = 4 * MiB; at < bytes; at += at) pieces.push({ at, length: Math.min(128 * 1_024, bytes - at) });
   for (const { at, length } of pieces)
     if (!(await read(handle, at, length)).equals(Buffer.alloc(length))) {
       const hint = "to use or repair what it holds, give it to a pod with volumeMode: Block";

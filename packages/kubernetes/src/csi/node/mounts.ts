@@ -14,7 +14,8 @@ export interface Mount {
   readonly type: string;
 }
 
-const unescape = (text = ""): string => text.replaceAll(/\\([0-7]{3})/g, (_, octal) => String.fromCodePoint(Number.parseInt(octal, 8)));
+const unescape = (text = ""): string =>
+  text.replaceAll(/\\([0-7]{3})/g, (_, octal) => String.fromCodePoint(Number.parseInt(octal, 8)));
 
 export const parseMounts = (table: string): readonly Mount[] =>
   table.split("\n").flatMap((line) => {
@@ -38,7 +39,15 @@ export const isFileSystemOf = (mount: Mount, disk: Disk): boolean => mount.devic
 export const isDeviceOf = (mount: Mount, disk: Disk): boolean => mount.type.endsWith("tmpfs") && mount.root === `/${disk.name}`;
 
 export const mount = (source: string, path: string, options: readonly string[], type?: string): Promise<void> =>
-  runProgram("mount", ["-n", ...(type === undefined ? [] : ["-t", type]), "-o", options.join(",") || "defaults", "--", source, path]);
+  runProgram("mount", [
+    "-n",
+    ...(type === undefined ? [] : ["-t", type]),
+    "-o",
+    options.join(",") || "defaults",
+    "--",
+    source,
+    path,
+  ]);
 
 /** Never lazily: the disk is unplugged next. */
 export async function unmount(path: string): Promise<void> {

@@ -10,15 +10,21 @@ import { Driver, MiB, mounted, rawBlock } from "../testing/driver.ts";
 const canMount = existsSync("/dev/loop-control") && spawnSync("unshare", ["--mount", "losetup", "--find"]).status === 0;
 
 describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
-  let [folder, driver, loops] = ["", undefined as unknown as Driver, new Array<string>()];
+  let folder: string;
+  let driver: Driver;
+  const loops: string[] = [];
   const at = (...parts: string[]): string => join(folder, ...parts);
   const inside = (script: string): string =>
-    execFileSync("nsenter", [`--mount=/proc/${driver.pid}/ns/mnt`, "sh", "-ec", script], { encoding: "utf8", stdio: "pipe" }).trim();
+    execFileSync("nsenter", [`--mount=/proc/${driver.pid}/ns/mnt`, "sh", "-ec", script], {
+      encoding: "utf8",
+      stdio: "pipe",
+    }).trim();
   const put = (path: string, text: string): void => {
     mkdirSync(dirname(at(path)), { recursive: true });
     writeFileSync(at(path), `${text}\n`, { mode: 0o755 });
   };
-  const formats = (id: string): number => driver.log.split("\n").filter((line) => line.includes(`formatted","volume":"${id}"`)).length;
+  const formats = (id: string): number =>
+    driver.log.split("\n").filter((line) => line.includes(`formatted","volume":"${id}"`)).length;
 
   /** Gives the machine a disk, and the requests for it. `prepare` is run with the device as $disk. */
   function plug(volumeId: string, prepare = "", sizeMiB = 32) {
@@ -27,7 +33,8 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
     const device = inside(`losetup --find --show ${at(volumeId)}`);
     loops.push(device);
     inside(`disk=${device}; ${prepare || ":"}; sync $disk`);
-    for (const name of ["dev", "size"]) put(`sys/block/${basename(device)}/${name}`, readFileSync(`/sys/block/${basename(device)}/${name}`, "utf8"));
+    for (const name of ["dev", "size"])
+      put(`sys/block/${basename(device)}/${name}`, readFileSync(`/sys/block/${basename(device)}/${name}`, "utf8"));
     put(`sys/block/${basename(device)}/serial`, volumeId);
     mkdirSync(at(`${volumeId} pods`));
     const stage = { volumeId, stagingTargetPath: at(`${volumeId}-staged`), volumeCapability: mounted() };
@@ -84,7 +91,8 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
   ] as const)("%s needs %s", async ([call, fields]) => {
     const paths = { stagingTargetPath: at("none"), targetPath: at("none"), volumePath: at("none") };
     const whole = { volumeId: "none", volumeCapability: mounted(), ...paths };
-    for (const field of fields.split(" ")) expect(await driver.code(call, { ...whole, [field]: undefined })).toBe("INVALID_ARGUMENT");
+    for (const field of fields.split(" "))
+      expect(await driver.code(call, { ...whole, [field]: undefined })).toBe("INVALID_ARGUMENT");
   });
 
   it("formats a blank disk once, and finds the data again; every call can be repeated", async () => {
@@ -92,11 +100,17 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
     const twice = async (call: string, request: object) => [await driver.call(call, request), await driver.call(call, request)];
     expect(await driver.code("NodePublishVolume", publish)).toBe("FAILED_PRECONDITION");
     for (const script of ["echo kept >note", "grep -x kept note"]) {
-      await twice("NodeStageVolume", { ...stage, volumeCapability: mounted(undefined, { fsType: "ext4", mountFlags: ["noexec"] }) });
+      await twice("NodeStageVolume", {
+        ...stage,
+        volumeCapability: mounted(undefined, { fsType: "ext4", mountFlags: ["noexec"] }),
+      });
       await twice("NodePublishVolume", publish);
       inside(`cd '${publish.targetPath}'; ${script}`);
       expect(inside(`grep ${at("data")} /proc/mounts`).split("\n")).toEqual([1, 2].map(() => expect.stringContaining("noexec")));
-      const { usage } = await driver.call<{ usage: Record<string, number>[] }>("NodeGetVolumeStats", { ...stage, volumePath: publish.targetPath });
+      const { usage } = await driver.call<{ usage: Record<string, number>[] }>("NodeGetVolumeStats", {
+        ...stage,
+        volumePath: publish.targetPath,
+      });
       expect([usage.map(({ unit }) => unit), usage[0]!["total"]! > 24 * MiB]).toEqual([["BYTES", "INODES"], true]);
       await twice("NodeUnpublishVolume", publish);
       await twice("NodeUnstageVolume", stage);
@@ -131,7 +145,10 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
     put("cut", "");
     const first = driver.outcome("NodeStageVolume", stage);
     await vi.waitFor(() => statSync(at("begun")), 60_000);
-    expect([await driver.code("NodeStageVolume", stage), await driver.code("NodeUnstageVolume", stage)]).toEqual(["ABORTED", "ABORTED"]);
+    expect([await driver.code("NodeStageVolume", stage), await driver.code("NodeUnstageVolume", stage)]).toEqual([
+      "ABORTED",
+      "ABORTED",
+    ]);
     rmSync(at("cut"));
     expect(await first).toMatch(/^INTERNAL: mke2fs ended with 1/);
     expect([await driver.outcome("NodeStageVolume", stage), formats("cut-short")]).toEqual(["OK", 1]);

@@ -37,7 +37,8 @@ export interface PageRequest {
 export function pageOf<T>({ maxEntries, startingToken }: PageRequest, all: readonly T[], idOf: (entry: T) => string) {
   if (maxEntries < 0) throw new CsiError("INVALID_ARGUMENT", "max_entries is negative");
   const after = startingToken === "" ? "" : /^after:(.+)$/.exec(startingToken)?.[1];
-  if (after === undefined) throw new CsiError("ABORTED", "this driver has not given that starting_token; list from the beginning");
+  if (after === undefined)
+    throw new CsiError("ABORTED", "this driver has not given that starting_token; list from the beginning");
   const rest = all.filter((entry) => idOf(entry) > after).toSorted((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
   const entries = rest.slice(0, maxEntries || undefined);
   const last = entries.length < rest.length ? entries.at(-1) : undefined;

@@ -82,6 +82,10 @@ const parseFields = (text: string): object =>
   Object.fromEntries(
     Array.from(text.matchAll(/(\d+) (\w+) (\w+)(\[])?/g), ([, id, name, type, isList]) => [
       name,
-      { id: Number(id), ...(type === "map" ? { keyType: "string", type: "string" } : { type }), ...(isList && { rule: "repeated" }) },
+      {
+        id: Number(id),
+        ...(type === "map" ? { keyType: "string", type: "string" } : { type }),
+        ...(isList && { rule: "repeated" }),
+      },
     ]),
   );

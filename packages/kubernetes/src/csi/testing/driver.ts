@@ -7,7 +7,10 @@ import { loadSync } from "@grpc/proto-loader";
 import { builtProgram } from "../../testing/kube-cluster.ts";
 
 const definition = loadSync(join(import.meta.dirname, "../../../../../fixtures/csi/csi.proto"), { longs: Number, enums: String });
-const methods = Object.assign({}, ...["Identity", "Controller", "Node"].map((name) => definition[`csi.v1.${name}`])) as ServiceDefinition;
+const methods = Object.assign(
+  {},
+  ...["Identity", "Controller", "Node"].map((name) => definition[`csi.v1.${name}`]),
+) as ServiceDefinition;
 
 export const MiB = 2 ** 20;
 export const mounted = (mode = "SINGLE_NODE_WRITER", mount = {}) => ({ mount, accessMode: { mode } });
@@ -35,7 +38,9 @@ export class Driver {
     const child = (this.#child = spawn(program, words, { stdio: ["ignore", "ignore", "pipe"] }));
     await new Promise<void>((resolve, reject) => {
       child.once("close", () => reject(new Error(`the driver has ended:\n${this.log}`)));
-      child.stderr.setEncoding("utf8").on("data", (text: string) => [(this.log += text), text.includes('"serving"') && resolve()]);
+      child.stderr
+        .setEncoding("utf8")
+        .on("data", (text: string) => [(this.log += text), text.includes('"serving"') && resolve()]);
     });
     this.#client = new Client(`unix://${this.#socket}`, credentials.createInsecure(), { "grpc.use_local_subchannel_pool": 1 });
   }
