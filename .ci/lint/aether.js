@@ -235,11 +235,11 @@ const sharedFunctions = [
   [/\.call</g, "clientOf", []],
   // The simulator's checker writes the views that it expects by itself.
   [/\bthings\[["`]/g, "the noun's viewKey", ["profiles/cluster/agents/views.ts"]],
-  // socat prints bytes, and stty has no deadline.
+  // socat prints bytes, and stty has no deadline. The CSI driver may import only core.
   [
     /\bexecFile\(|\bpromisify\(exec(File)?\)/g,
     "runToEnd",
-    ["host/run-to-end.ts", "network/neighbours.ts", "runtime/terminal.ts"],
+    ["host/run-to-end.ts", "network/neighbours.ts", "runtime/terminal.ts", "csi/node/program.ts"],
   ],
   // The simulator's scripts call git, and are not shipped.
   [

@@ -9,7 +9,6 @@ const timeout = 3_600_000;
 /** Rejects with the program's last words unless `isFine` holds for its exit code. Its arguments may be secret, and are not repeated. */
 export function runProgram(program: string, words: readonly string[], isFine = (code: number): boolean => code === 0): Promise<void> {
   return new Promise((resolve, reject) => {
-    // oxlint-disable-next-line aether/no-copies -- this package may import only core, which has no I/O
     execFile(program, words, { env, timeout, maxBuffer: 16 * 2 ** 20 }, (error, stdout, stderr) => {
       const code = error === null ? 0 : (error.code ?? error.signal);
       const why = code === "ENOENT" ? "it is not installed" : (stderr || stdout).replaceAll(/\s+/g, " ").trim().slice(-400);
