@@ -31,7 +31,7 @@ afterAll(async () => {
 
 describe("a folder of all kinds", { timeout: 400_000 }, () => {
   write("run.sh", "exec sleep 600\n");
-  write("web.toml", `artifact = "./run.sh"\ncommand = ["sh", "run.sh"]\n${small}`);
+  write("web.toml", `artifact = "./run.sh"\ncommand = ["sh", "run.sh"]\nenvironment = { TOKEN = "hush" }\n${small}`);
   write("shop.toml", `name = "shop"\n[[services]]\ncommand = ["sleep", "600"]\n${small}[deployment]\nhealthy_for = "0s"\n`);
   write(
     "fleet.toml",
@@ -52,7 +52,13 @@ describe("a folder of all kinds", { timeout: 400_000 }, () => {
     expect(shown).toMatch(/^huge would wait: 0 of 1 instance would find a node; memory: 1 node short by/m);
     rmSync(huge);
     await aether(`apply ${live} --owner ci --revision ${/--revision (\w+)/.exec(shown)?.[1]}`, exit.rejected);
-    const plan = JSON.parse((await operator.run("diff", live, "--owner", "ci", "-o", "json")).stdout) as { revision: string };
+    const access = join(operator.folder, "ci.pem");
+    await aether(`operator add ci --role viewer --file ${access}`);
+    await aether(`context import ${access} --name viewer`);
+    await aether("context use files");
+    await aether(`apply ${live} --owner ci --context viewer`, exit.rejected);
+    const reviewed = await operator.run("diff", live, "--owner", "ci", "--context", "viewer", "-o", "json");
+    const plan = JSON.parse(reviewed.stdout) as { revision: string };
     expect(plan).toMatchObject({ differs: true, changes: { length: 6 }, fit: { instances: 2, waiting: [] } });
     expect(await aether(`apply ${live} --owner ci --revision ${plan.revision}`)).toMatch(
       /^applied 6 changes .*\nweb is running[^]*shop.1 is complete/m,
@@ -63,10 +69,11 @@ describe("a folder of all kinds", { timeout: 400_000 }, () => {
   it("comes back as files that change nothing", async () => {
     await aether(`export --to ${exported}`);
     expect(readdirSync(exported).join(" ")).toBe(
-      "alert-rules.toml application-shop.toml cluster.toml fencing.toml fleet.toml tenants.toml workload-web.toml",
+      "alert-rules.toml application-shop.toml cluster.toml fencing.toml fleet.toml passwords tenants.toml workload-web.toml",
     );
     expect(await aether(`diff ${exported}`)).toBe("no changes in 6 objects\n");
-    expect(await aether("export workload/web")).toBe(readFileSync(join(exported, "workload-web.toml"), "utf8"));
+    expect(readFileSync(join(exported, "passwords/workload-web.env"), "utf8")).toBe('TOKEN="hush"\n');
+    expect(await aether("export application/shop")).toBe(readFileSync(join(exported, "application-shop.toml"), "utf8"));
     expect(await aether("export"), "as in 0.5.0").toBe("[pools.batch]\n");
     await aether(`export --to ${exported}`, exit.rejected);
     writeFileSync(join(exported, "cluster.toml"), `${readFileSync(operator.file, "utf8")}[backup]\ninterval = "7m"\n`);

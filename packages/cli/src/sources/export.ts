@@ -1,7 +1,8 @@
 /** `aether export`. Without an object and --to it is `aether fleet export`, as in 0.5.0. */
 import { mkdir, readdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import * as Schema from "effect/Schema";
+import { passwordFolder } from "@aether/core/internal/sources/file/password-files";
 import { exportObjects, type Exported } from "@aether/core/internal/sources/file/write";
 import { ObjectId, parseId } from "@aether/core/internal/sources/object/object";
 import type { ObjectShown } from "@aether/core/internal/sources/object/routes";
@@ -29,7 +30,8 @@ export const run: Run = async (call, shell) => {
     throw usage("--format, --cluster and --schema are for the fleet's file alone", "leave them out");
   if (id !== undefined && !Schema.is(ObjectId)(id))
     throw usage(`${JSON.stringify(id)} is not KIND/NAME`, "for example workload/web or application/shop; for all: --to DIR");
-  const { files, faults } = await withFeature("exports of all kinds", call, shell, (connection) => readExport(connection, id), 6);
+  const read = (connection: Connection) => readExport(connection, id, { passwordsApart: folder !== undefined });
+  const { files, faults } = await withFeature("exports of all kinds", call, shell, read, 6);
   if (folder === undefined) printResult(call, shell, { files }, files.map(({ text }) => text.trimEnd()).join("\n"));
   else {
     await writeFiles(homePath(folder), files);
@@ -39,6 +41,11 @@ export const run: Run = async (call, shell) => {
       { folder, files: files.map(({ name }) => name) },
       `wrote ${counted(files.length, "file")} into ${printable(folder)}`,
     );
+    if (files.some(isPrivate))
+      shell.err(
+        `note: variables that look like passwords are in ${passwordFolder}/, which git ignores; ` +
+          "to apply these files from git, make them secrets: aether secret set --help\n",
+      );
   }
   if (faults.length === 0) return exit.done;
   const lines = [
@@ -48,9 +55,15 @@ export const run: Run = async (call, shell) => {
   throw new Failure(exit.failed, lines.join("\n"), "the others are exact; before you apply these, see: aether diff FILE");
 };
 
-async function readExport({ api, context }: Connection, id: string | undefined): Promise<Exported> {
-  if (id !== undefined) return exportObjects([await clientOf(api).objects.get(parseId(id).kind, parseId(id).name)]);
-  const { files, faults } = exportObjects(await readObjects(api));
+const isPrivate = ({ name }: { readonly name: string }): boolean => name.startsWith(`${passwordFolder}/`);
+
+async function readExport(
+  { api, context }: Connection,
+  id: string | undefined,
+  options: { readonly passwordsApart: boolean },
+): Promise<Exported> {
+  if (id !== undefined) return exportObjects([await clientOf(api).objects.get(parseId(id).kind, parseId(id).name)], options);
+  const { files, faults } = exportObjects(await readObjects(api), options);
   // A tenant's people do not see the cluster's configuration.
   const cluster =
     (await ownTenant(context)) === undefined ? [{ name: "cluster.toml", text: (await readClusterFileText(api)).text }] : [];
@@ -80,5 +93,9 @@ async function writeFiles(folder: string, files: Exported["files"]): Promise<voi
       printable(`${folder} has ${there} already`),
       "name a folder without TOML and JSON files; nothing was written",
     );
-  for (const { name, text } of files) await writeFile(join(folder, name), text, { flag: "wx" });
+  for (const file of files) {
+    const path = join(folder, file.name);
+    if (isPrivate(file)) await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    await writeFile(path, file.text, isPrivate(file) ? { mode: 0o600 } : { flag: "wx" });
+  }
 }

@@ -17,6 +17,7 @@ const compose = `services:
     volumes: [./html:/www:ro]
     secrets: [token]
     logging: { driver: syslog }
+    environment: { DB_PASSWORD: hush }
 secrets:
   token: { file: token.txt }
 `;
@@ -61,7 +62,9 @@ it(
 
     writeFileSync(join(folder, "token.txt"), "second");
     expect(await aether(0, "deploy", file, "--detach")).toContain("shop/token keeps the value");
-    expect(await operator.json("secret", "list")).toMatchObject({ secrets: [{ name: "shop/token", revision: 1 }] });
+    expect(await operator.json("secret", "list")).toMatchObject({
+      secrets: [{ name: "shop/token", revision: 1 }, { name: "shop/web.DB_PASSWORD" }],
+    });
 
     expect(await aether(0, "import", "compose", folder)).toContain("aether secret set shop/token");
     const text = readFileSync(blueprint, "utf8");

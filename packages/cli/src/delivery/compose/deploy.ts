@@ -30,7 +30,11 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
 }
 
 /** Only those that the cluster lacks: the file beside a Compose file often holds a developer's password, and the cluster the real one. */
-async function storeSecrets({ secrets, variables, blueprint: { tenant } }: Imported, api: Api, shell: Shell): Promise<void> {
+async function storeSecrets(
+  { secrets, passwords, variables, blueprint: { tenant } }: Imported,
+  api: Api,
+  shell: Shell,
+): Promise<void> {
   for (const { name: own, file, variable = "" } of secrets) {
     const name = inTenant(own, tenant);
     if ((await clientOf(api).secrets.get(name).catch(orNew)) !== null) {
@@ -40,7 +44,9 @@ async function storeSecrets({ secrets, variables, blueprint: { tenant } }: Impor
       continue;
     }
     const read =
-      file === undefined ? variables[variable] : await readBytes(file, { what: "the secret", bytesMax: secretBytesMax });
+      file === undefined
+        ? (passwords.get(own) ?? variables[variable])
+        : await readBytes(file, { what: "the secret", bytesMax: secretBytesMax });
     // The deployment warns of a secret that is still missing.
     if (!read?.length) continue;
     await clientOf(api).secrets.set(name, once({ body: { base64: Buffer.from(read).toString("base64") } }));

@@ -102,14 +102,27 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
     const { text, templates, secrets, told } = importing(`${web(keys)}secrets: { token: { file: token } }`, files);
     expect(text + told.join()).not.toContain("hush");
     expect(templates["web"]).toMatchObject({
-      environment: { PASSWORD: "hush", URL: "h" },
+      environment: { PASSWORD: "${secrets:shop/web.PASSWORD}", URL: "h" },
       files: [
         { path: "/run/secrets/token", content: "${secrets:shop/token}", mode: 0o444 },
         { path: "/tls.pem", content: expect.stringMatching(/^\$\{secrets:shop\/tls.pem-\w{8}\}$/) },
       ],
     });
-    expect(secrets.map(({ name }) => name)).toEqual(["shop/token", expect.stringContaining("shop/tls.pem-")]);
-    expect(told).toContain("4: everyone who may read the workload sees PASSWORD");
+    expect(secrets.map(({ name }) => name)).toEqual([
+      "shop/token",
+      expect.stringContaining("shop/tls.pem-"),
+      "shop/web.PASSWORD",
+    ]);
+    expect(told).toContain("4: the password in PASSWORD becomes the secret shop/web.PASSWORD");
+  });
+
+  it("makes a secret of the password in a URL, and of no setting that only has such a name", () => {
+    const settings = { ALLOW_EMPTY_PASSWORD: "yes", PASSWORD_MIN_LENGTH: "12", TLS_KEY: "/etc/tls.key", PWD: "/app" };
+    const { templates, passwords } = importing(
+      web(`environment: ${JSON.stringify({ ...settings, DB: "pg://shop:hu:sh@db/shop" })}`),
+    );
+    expect(templates["web"]?.environment).toEqual({ ...settings, DB: "pg://shop:${secrets:shop/web.DB}@db/shop" });
+    expect([...passwords]).toEqual([["shop/web.DB", "hu:sh"]]);
   });
 
   it("is told of a password of .env that gets into the blueprint", () => {

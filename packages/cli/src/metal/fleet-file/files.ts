@@ -9,6 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { homePath, readTextFile, unreadable } from "../../base/terminal/text-file.ts";
 
 const [filesMax, bytesMax, faultsShown] = [2_500, 2 * 2 ** 20, 20];
+const filesAtOnce = 16;
 
 export async function readDocuments(paths: readonly string[]): Promise<readonly (Document & { readonly text: string })[]> {
   // By its real path, so that a file that is named twice is read once.
@@ -18,13 +19,17 @@ export async function readDocuments(paths: readonly string[]): Promise<readonly 
   if (files.size > filesMax) throw usage(`these are ${files.size} files`, `name at most ${filesMax}`);
   const parsed: ((Document | PlacedFault) & { readonly text: string })[] = [];
   let characters = 0;
-  for (const file of files.values()) {
-    const text = await readTextFile(file, {
-      what: "the file",
-      hint: "see docs/concepts/files.md",
-      bytesMax,
-      decode: decodeToml,
-    });
+  const how = { what: "the file", hint: "see docs/concepts/files.md", bytesMax, decode: decodeToml };
+  const all = [...files.values()];
+  const reads: Promise<string>[] = [];
+  for (const [at, file] of all.entries()) {
+    for (const ahead of all.slice(reads.length, at + filesAtOnce)) {
+      const read = readTextFile(ahead, how);
+      // Its failure is thrown below, in the order of the files.
+      read.catch(() => undefined);
+      reads.push(read);
+    }
+    const text = (await reads[at]) ?? "";
     if ((characters += text.length) > bytesMax) throw usage(`the files are longer than ${bytesMax} bytes together`, "name fewer");
     parsed.push({ ...parseDocument(file === "-" ? "standard input" : file, text), text });
   }

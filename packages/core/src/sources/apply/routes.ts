@@ -2,28 +2,30 @@
 import * as Schema from "effect/Schema";
 import { listOf } from "../../kernel/fields.ts";
 import { Written } from "../../kernel/route-shapes.ts";
-import { route, routeGroup } from "../../kernel/route.ts";
+import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { Digest } from "../../workloads/spec/spec.ts";
 import { applyFields, ApplyObjects, ApplyRequest, objectsMax } from "./commands.ts";
 import { PlanAnswer } from "./shapes.ts";
 
 export const planBytesMax = 4 * 2 ** 20;
-const write = { roles: ["operator"], tenants: "own" } as const;
 
 export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at once.", {
   make: route({
-    ...write,
+    roles: readers,
+    tenants: "own",
     method: "POST",
     path: "/v1/objects/plan",
     summary: "What applying these objects would change, and whether their instances would find nodes",
     description:
-      "It changes nothing. A `spec` has the form that `GET /v1/objects` gives. `uploads` count as artifacts of the cluster.",
+      "It changes nothing, and a viewer gets the plan of an operator. A `spec` has the form that `GET /v1/objects` gives. " +
+      "`uploads` count as artifacts of the cluster.",
     payload: Schema.Struct({ ...ApplyRequest.fields, uploads: Schema.optionalKey(listOf(Digest, objectsMax)) }),
     bodyBytesMax: planBytesMax,
     success: PlanAnswer,
   }),
   apply: route({
-    ...write,
+    roles: ["operator"],
+    tenants: "own",
     method: "PUT",
     path: "/v1/objects",
     summary: "Apply these objects in one entry, if their plan still has this revision",

@@ -56,7 +56,7 @@ const blueprint = fc
     some(
       'name = "shop"',
       'version = "1.0"',
-      'environment = { A = "${secrets:a}" }',
+      ['environment = { A = "${secrets:a}" }', 'environment = { A = "a", API_TOKEN = "hush" }'],
       'stage = "live"\nstages.live.environment.B = "b"',
     ),
     service("front"),
@@ -157,6 +157,18 @@ describe("an export", () => {
     bench.applyFiles({ "t.toml": "[tenants.shop]", "web.toml": workloadText('tenant = "shop"'), "db.toml": workloadText() });
     const exported = exportTexts(bench.world, ann);
     expect([Object.keys(exported), bench.plan(exported, { as: ann })]).toEqual([["workload-web.toml"], []]);
+  });
+
+  it("keeps passwords out of the files that git takes", () => {
+    const bench = newBench();
+    const variables = String.raw`DB_PASSWORD = "hush $a $${"$"}{env:b} \"'\\ #\n", URL = "redis://:hush@db", TOKEN_TTL = "60"`;
+    const environment = `environment = { ${variables} }`;
+    bench.applyFiles({ "db.toml": workloadText(environment), "shop.toml": blueprintText("shop", environment, "web") });
+    const exported = exportTexts(bench.world, operator);
+    const withPassword = Object.keys(exported).filter((name) => exported[name]?.includes("hush"));
+    expect(withPassword).toEqual(["passwords/workload-db.env", "passwords/application-shop.web.env"]);
+    expect(exported).toMatchObject({ "passwords/.gitignore": "*\n", "workload-db.toml": expect.stringContaining("TOKEN_TTL") });
+    expect(bench.planned(exported).events).toEqual([]);
   });
 
   it("names what no file can say", () => {

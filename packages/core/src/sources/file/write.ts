@@ -13,25 +13,28 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { fleetKindOf, inPlanOrder } from "../object/kinds.ts";
 import { objectText, type DeclaredObject } from "../object/object.ts";
 import type { ObjectShown } from "../object/routes.ts";
+import { passwordFolder, withPasswordsApart } from "./password-files.ts";
 import { fleetTables, readFiles, type Pins } from "./read.ts";
 
 export interface Exported {
-  /** Names without a folder. */
   readonly files: readonly { readonly name: string; readonly text: string }[];
   /** For each object that its file does not give back as it is: why. The API takes some specs that no file can say. */
   readonly faults: readonly string[];
 }
 
 /** One file for each workload and application, `fleet.toml` for the machines, and one for each other table. */
-export function exportObjects(objects: readonly ObjectShown[]): Exported {
+export function exportObjects(objects: readonly ObjectShown[], { passwordsApart = false } = {}): Exported {
+  const envFiles = new Map<string, string>();
   const written = objects
     .toSorted(inPlanOrder)
-    .map((object) => ({ object, file: fileNameOf(object), text: objectFileText(object) }));
+    .map((object) => ({ object, file: fileNameOf(object), text: objectFileText(object, passwordsApart ? envFiles : undefined) }));
   const files = Array.from(
     Map.groupBy(written, ({ file }) => file),
     ([name, parts]) => ({ name, text: parts.map(({ text }) => text).join("\n") }),
   );
-  return { files, faults: written.flatMap(({ object, text }) => findLoss(object, text) ?? []) };
+  const faults = written.flatMap(({ object, text }) => findLoss(object, text, envFiles) ?? []);
+  if (envFiles.size > 0) files.push({ name: `${passwordFolder}/.gitignore`, text: "*\n" });
+  return { files: [...files, ...Array.from(envFiles, ([name, text]) => ({ name, text }))], faults };
 }
 
 const findTable = (kind: string) => Object.entries(fleetTables).find(([, { noun }]) => noun === kind);
@@ -42,10 +45,11 @@ function fileNameOf({ kind, name }: DeclaredObject): string {
   return fleetKindOf(kind) === undefined ? `${fileKeyOf(key).replace("_", "-")}.toml` : "fleet.toml";
 }
 
-function objectFileText(object: ObjectShown): string {
+function objectFileText(object: ObjectShown, envFiles: Map<string, string> | undefined): string {
   const nameOf: WriteOptions["nameOf"] = ({ digest, name }) =>
     object.artifacts.find((each) => each.digest === digest && each.name === name)?.reference ?? digest;
-  const [key, keys] = [findTable(object.kind)?.[0], writeObject(object, { nameOf })];
+  const [key, all] = [findTable(object.kind)?.[0], writeObject(object, { nameOf })];
+  const keys = key === undefined && envFiles ? withPasswordsApart(all, `${object.kind}-${object.name}`, envFiles) : all;
   const head =
     object.stopped === true
       ? "# It was stopped. Applying this file starts it only if the file differs, or in another cluster.\n"
@@ -63,12 +67,12 @@ function writeObject({ kind, spec }: DeclaredObject, options: WriteOptions): Tab
     : writeBlueprint(spec as DeclaredApplication, options);
 }
 
-const nothingAround = { env: {}, isFile: () => false, readText: () => ({ cause: "an export has no other files" }) };
-
 /** Reads the text back. */
-function findLoss(object: ObjectShown, text: string): string | undefined {
+function findLoss(object: ObjectShown, text: string, envFiles: ReadonlyMap<string, string>): string | undefined {
+  const readText = (path: string) => envFiles.get(path) ?? { cause: "an export has no other files" };
+  const around = () => ({ env: {}, isFile: () => false, readText });
   const document = parseDocument("export.toml", text);
-  const read = "tree" in document ? readFiles([{ ...document, text }], { around: () => nothingAround }) : undefined;
+  const read = "tree" in document ? readFiles([{ ...document, text }], { around }) : undefined;
   const fault = "message" in document ? document : read?.faults[0];
   if (fault !== undefined) return `the file of ${objectText(object)} is not valid: ${fault.message}`;
   const unnamed = object.artifacts.find(({ digest, reference }) => reference === digest);

@@ -49,7 +49,7 @@ export function objectsIn(texts: Texts, world: World, caller: Identity): readonl
 
 /** Throws if the export says that it is not exact. */
 export function exportTexts(world: World, caller: Identity): Texts {
-  const { files, faults } = exportObjects(listObjects(world, caller).objects);
+  const { files, faults } = exportObjects(listObjects(world, caller).objects, { passwordsApart: true });
   if (faults.length > 0) throw new Error([...faults, ...files.map(({ text }) => text)].join("\n"));
   return Object.fromEntries(files.map(({ name, text }) => [name, text]));
 }

@@ -187,9 +187,12 @@ const buildVm = (file: WorkloadFile, { kernel, initrd, cdrom }: Pinned): NonNull
   ...((file.display ?? file.cdrom !== undefined) && { display: true }),
 });
 
-/** Without the keys that are undefined. */
-const given = <T extends object>(fields: T) =>
-  Object.fromEntries(Object.entries(fields).filter(([, field]) => field !== undefined)) as { [K in keyof T]?: NonNullable<T[K]> };
+/** Without the keys that are undefined. A loop, because showing a plan calls it some hundred times for each workload. */
+function given<T extends object>(fields: T) {
+  const defined: Partial<T> = {};
+  for (const key in fields) if (fields[key] !== undefined) defined[key] = fields[key];
+  return defined as { [K in keyof T]?: NonNullable<T[K]> };
+}
 
 function buildVolume(entry: NonNullable<WorkloadFile["volumes"]>[number], image?: Artifact): Template["volumes"][number] {
   const { name = "", path = "", size = 0, driver = "folder" } = entry;

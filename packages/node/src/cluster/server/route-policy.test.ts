@@ -21,11 +21,11 @@ describe("role × route", () => {
     expect(today).toEqual(released);
   });
 
-  it("gives a viewer nothing but reads, renewal, logout and links, an agent nothing but health, and peers' routes to members alone", () => {
+  it("gives a viewer nothing but reads, plans, renewal, logout and links, an agent nothing but health, and peers' routes to members alone", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
       expect(may).not.toMatch(
-        /^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout|dashboard\/links):).*: .*viewer/,
+        /^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout|dashboard\/links|objects\/plan):).*: .*viewer/,
       );
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);

@@ -1,5 +1,6 @@
 /** A Compose project as the text of a blueprint: docs/guides/delivery/compose.md. */
 import { laid } from "@aether/core/internal/delivery/blueprint/stages";
+import { findPassword } from "@aether/core/internal/workloads/spec/passwords";
 import { stringify } from "smol-toml";
 import { toName } from "../../../workloads/import/workload-file.ts";
 import type { Computer } from "../read/computer.ts";
@@ -14,9 +15,9 @@ import {
   convertPrivileges,
   convertRestart,
   convertStop,
-  isPassword,
 } from "./container.ts";
 import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
+import { secretName } from "./files.ts";
 import { Dependencies } from "./dependencies.ts";
 import { recogniseImage } from "./known-images.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
@@ -29,6 +30,7 @@ export interface Converted {
   readonly text: string;
   readonly notes: readonly Note[];
   readonly secrets: readonly WantedSecret[];
+  readonly passwords: ReadonlyMap<string, string>;
   /** What in the Compose file a line of the text comes from. */
   readonly originOf: (line: number) => Place;
 }
@@ -68,7 +70,7 @@ export function convertProject(project: Project, computer: Computer, target: str
       ...convertImage(c, take, service),
       ...convertCommand(c, take),
       ...convertLimits(c, take),
-      ...convertEnvironment(c, take),
+      ...convertEnvironment(c, take, (variable) => secretName(name, `${nameOf(key)}.${variable}`)),
       ...convertPrivileges(c, take),
       ...own,
       ...convertStop(take),
@@ -97,7 +99,7 @@ export function convertProject(project: Project, computer: Computer, target: str
   const rendered = render(project, name, tables, dependencies.jobs);
   notePasswords(c, rendered);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  return { name, notes, secrets: [...c.secrets.values()], ...rendered };
+  return { name, notes, secrets: [...c.secrets.values()], passwords: c.passwords, ...rendered };
 }
 
 function checkTop(c: Conversion): void {
@@ -203,7 +205,7 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
 function notePasswords(c: Conversion, { text, originOf }: Pick<Converted, "text" | "originOf">): void {
   const lines = text.split("\n");
   for (const [name, value = ""] of Object.entries(c.project.variables)) {
-    if (value.length < 4 || !isPassword(name, value)) continue;
+    if (value.length < 4 || findPassword(name, value) === undefined) continue;
     const at = lines.findIndex((line) => line.includes(JSON.stringify(value).slice(1, -1)));
     if (at >= 0)
       c.note(

@@ -1,5 +1,6 @@
 /** What a service runs, and how: image, command, variables, limits, privileges and checks. */
 import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
+import { findPassword } from "@aether/core/internal/workloads/spec/passwords";
 import { isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { literal, sizeOf, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
@@ -51,8 +52,11 @@ export function convertCommand(c: Conversion, take: Take): Table {
   };
 }
 
-/** The blueprint names the env files, so that their passwords stay out of it. It has only the values that it would read otherwise. */
-export function convertEnvironment(c: Conversion, take: Take): Table {
+/**
+ * The blueprint names the env files, and has only the values that it would read otherwise. Passwords become secrets, because blueprints are
+ * committed and viewers read specs.
+ */
+export function convertEnvironment(c: Conversion, take: Take, secretOf: (variable: string) => string): Table {
   const paths = itemsOf(take("env_file")).map((entry) => {
     const field = c.open(entry, "env_file");
     field("required");
@@ -61,22 +65,24 @@ export function convertEnvironment(c: Conversion, take: Take): Table {
   const files = new EnvFiles(c.computer.env);
   for (const text of paths.map((path) => c.computer.readText(path))) if (typeof text === "string") files.read(text);
   const [environment, fromFiles] = [take("environment"), new Map(Object.entries(files.plainVariables))];
-  const all = textTable(environment, (text) => text);
-  const passwords = Object.keys(all).filter((name) => isPassword(name, all[name] ?? ""));
-  if (environment !== undefined && passwords.length > 0)
+  const own = Object.entries(textTable(environment, (text) => text)).flatMap(([name, text]) => {
+    const password = findPassword(name, text);
+    if (password === undefined || environment === undefined)
+      return fromFiles.get(name) === text ? [] : [[name, withSecrets(text)]];
+    const secret = secretOf(name);
+    c.secrets.set(secret, { name: secret });
+    c.passwords.set(secret, password.text);
     c.note(
       "changed",
       environment.place,
-      `everyone who may read the workload sees ${passwords.join(", ")}`,
-      "write $${secrets:NAME} as the value, and: aether secret set NAME -",
+      `the password in ${name} becomes the secret ${secret}`,
+      "change it with: aether secret set",
     );
-  const own = Object.entries(all).flatMap(([name, text]) => (fromFiles.get(name) === text ? [] : [[name, withSecrets(text)]]));
+    const [before, after] = [text.slice(0, password.at), text.slice(password.at + password.text.length)].map(withSecrets);
+    return [[name, `${before}\${secrets:${secret}}${after}`]];
+  });
   return { env_file: unlessEmpty(paths.map((path) => c.pathOf(path))), environment: unlessEmpty(Object.fromEntries(own)) };
 }
-
-export const isPassword = (name: string, value: string): boolean =>
-  (/PASS|SECRET|TOKEN|_KEY$|_PWD?$/i.test(name) || /:\/\/[^\s/:]*:[^\s/]+@/.test(value)) &&
-  !/^$|^\/run\/secrets\/|\$\{secrets:/.test(value);
 
 /** `cpu` and `memory` are undefined where the file has no limit. */
 export function convertLimits(c: Conversion, take: Take): Table {

@@ -18,7 +18,7 @@ export interface Note {
   readonly remedy: string;
 }
 
-/** A secret of the cluster that the blueprint refers to, and where its value is. With neither, it is external. */
+/** A secret of the cluster that the blueprint refers to, and where its value is. With neither, it is external, or among the passwords. */
 export interface WantedSecret {
   readonly name: string;
   readonly file?: string | undefined;
@@ -30,6 +30,8 @@ export class Conversion {
   readonly computer: Computer;
   readonly notes: Note[] = [];
   readonly secrets = new Map<string, WantedSecret>();
+  /** The values of those secrets that were written in variables. Apart from them, since `secrets` is printed. */
+  readonly passwords = new Map<string, string>();
   /** The folder of the blueprint. */
   readonly #target: string;
   /** The mappings that were looked into, with the keys that were taken and the prefix that the others have in `leftovers.ts`. */

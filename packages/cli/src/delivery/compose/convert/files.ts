@@ -9,7 +9,7 @@ import { withSecrets, type Conversion, type Table, type Take, type WantedSecret 
 export type Shown = Record<"files" | "assets" | "volumes" | "mounts" | "tmpfs", Table[]>;
 
 /** Members use the secrets of some folders themselves, such as `vault/`, and give them to no workload. */
-const secretName = (application: string, name: string): string =>
+export const secretName = (application: string, name: string): string =>
   `${application}${purposeOf(`${application}/`) === undefined ? "" : "-app"}/${name.replaceAll(/[^\w.-]/g, "-")}`;
 
 function showSecret(

@@ -1,0 +1,13 @@
+/** Tells the passwords among variables, so that files which people commit can be written without them. */
+
+const passwordName = /(?:PASSW(?:OR)?D|PASSPHRASE|SECRET|TOKEN|APIKEY|(?:^|_)PASS|_PWD?|(?<!PUBLIC)_KEY|_KEY_BASE)$/i;
+/** A switch such as ALLOW_EMPTY_PASSWORD=yes, the path of a file, or a secret already. */
+const noPassword = /^(?:|yes|no|true|false|on|off|[01]|\/run\/secrets\/.*|\/[\w./-]+\.\w+)$|\$\{secrets:/i;
+const inUrl = /(?<=:\/\/[^\s/:@]{0,256}:)[^\s/]+(?=@)/;
+
+/** The whole value, or the password of a URL in it. */
+export function findPassword(name: string, value: string): { readonly text: string; readonly at: number } | undefined {
+  const url = inUrl.exec(value);
+  const found = url === null ? (passwordName.test(name) ? { text: value, at: 0 } : undefined) : { text: url[0], at: url.index };
+  return found === undefined || noPassword.test(found.text) ? undefined : found;
+}
