@@ -16,7 +16,7 @@ export interface AgentIdentity {
   /** Members that a person named, "host:port". They are dialled besides those of the view. */
   readonly addresses: readonly string[];
   /** It changes nothing on its host. This is fixed at the join, and no member can undo it. */
-  readonly observeOnly?: true;
+  readonly observeOnly?: boolean | undefined;
   /** Why it is no agent any more. */
   readonly ended?: Ending;
 }

@@ -12,6 +12,7 @@ const words: Words = {
   MachineDiscovered: ({ token }) => `discovered with image token ${token}`,
   MachineAdopted: ({ assignment }) => `adopted as node ${assignment.node}`,
   MachineRestored: () => "restored from a backup",
+  MachineClaimSet: ({ claim }) => (claim === null ? "its claim has ended" : `claimed as ${claim.name}`),
   MachineInspected: () => "inspected",
   MachineCommissioned: ({ assignment: a }) =>
     `assigned as node ${a.node}, class ${a.class}, pool ${a.pool}, by ${a.rule === null ? "an operator" : `${a.source} ${a.rule}`}`,

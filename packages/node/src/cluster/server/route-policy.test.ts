@@ -56,7 +56,7 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; " +
         "migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
-        "owners: list; failureDomains: list; objects: list get; log: history auction; feeds: events",
+        "owners: list; images: resolve; failureDomains: list; objects: list get; plans: make; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
@@ -68,7 +68,7 @@ describe("role × route", () => {
         "deployments: list get traffic promote pause resume rollback complete; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
-        "owners: list remove; failureDomains: list; objects: list get; plans: make apply; log: history auction; feeds: events",
+        "owners: list remove; images: resolve; failureDomains: list; objects: list get; plans: make apply; log: history auction; feeds: events",
     );
   });
 

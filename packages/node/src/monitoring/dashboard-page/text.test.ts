@@ -51,7 +51,7 @@ describe("sentences", () => {
       expect(said(event), type).not.toMatch(/undefined|\[object| $/);
       const { thing } = describeEvent(event);
       // These lead to the node that they are about.
-      if (thing === null || /^(LeaderElected|Node(Reboot|Pinned|Unpinned|Role|System|Trial))/.test(type)) continue;
+      if (thing === null || /^(LeaderElected|Node(Facts|Reboot|Pinned|Unpinned|Role|System|Trial))/.test(type)) continue;
       // Its own view, or a search for its name.
       const search = { view: "log", id: "", query: { q: "x" } };
       expect([placeOfThing(`${noun}/x`), search], type).toContainEqual(placeOfThing(thing));
