@@ -48,7 +48,7 @@ export class Informer<T extends KubeObject = KubeObject> {
         for await (const { type, object } of kube.watch<T>(this.resource, selection, version, signal)) {
           [version, failures] = [object.metadata.resourceVersion, 0];
           if (type === "DELETED") this.#drop(object);
-          else if (type !== "BOOKMARK") this.#put(object);
+          else if (type !== "BOOKMARK" && !this.#isBehind(object)) this.#put(object);
         }
       } catch (error) {
         // 504: the version is ahead of the server, as after a restore of etcd.
@@ -69,6 +69,11 @@ export class Informer<T extends KubeObject = KubeObject> {
     });
     for (const object of missing.values()) this.#drop(object);
     return version;
+  }
+
+  /** Whether the answer to a write has overtaken this event. */
+  #isBehind({ metadata }: T): boolean {
+    return Number(metadata.resourceVersion) < Number(this.get(metadata)?.metadata.resourceVersion);
   }
 
   #put(whole: T): void {

@@ -4,8 +4,8 @@ import { log } from "../base/log.ts";
 import { retryMs } from "../base/pause.ts";
 import { hasStatus } from "./client.ts";
 
-/** It may answer with the milliseconds after which it wants the key again. If it throws, it gets it again with a back-off. */
-export type Work = (key: string) => Promise<number | void>;
+/** It may answer with the milliseconds after which it wants the key again. With "retry", or if it throws, it gets it again with a back-off. */
+export type Work = (key: string) => Promise<number | "retry" | void>;
 
 const retryMaxMs = 30_000;
 
@@ -56,17 +56,15 @@ export class WorkQueue {
   }
 
   async #run(key: string): Promise<void> {
-    let againMs: number | void;
-    try {
-      againMs = await this.#work(key);
-      this.#failures.delete(key);
-    } catch (error) {
-      const failures = this.#failures.get(key) ?? 0;
-      this.#failures.set(key, failures + 1);
-      againMs = retryMs(failures, retryMaxMs);
+    const again = await this.#work(key).catch((error: unknown) => {
       // A conflict only means that the copy of the object was behind.
       if (!hasStatus(error, 409)) log("warn", "reconcile-failed", { controller: this.#name, key, error: errorText(error) });
-    }
+      return "retry" as const;
+    });
+    const failures = this.#failures.get(key) ?? 0;
+    if (again === "retry") this.#failures.set(key, failures + 1);
+    else this.#failures.delete(key);
+    const againMs = again === "retry" ? retryMs(failures, retryMaxMs) : again;
     if (typeof againMs === "number")
       this.#later.set(
         key,

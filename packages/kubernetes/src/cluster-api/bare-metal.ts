@@ -1,0 +1,65 @@
+/** An AetherMachine's bare-metal machine is a claim in Aether: docs/guides/metal/machine-lifecycle.md. */
+import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { ifFound, isRefused, type Aether } from "../aether/client.ts";
+import { metalProviderId } from "../base/provider-id.ts";
+import { marksOf } from "../deployment/marks.ts";
+import { hasUserData, readUserData, removeUserData } from "../deployment/user-data.ts";
+import type { AetherMachine, MachineSpec } from "../kinds/provider.ts";
+import type { Pass } from "../reconcile/controller.ts";
+import { Interruption, ready, refusalText, stalled, unknown, working, type Outcome } from "../reconcile/outcome.ts";
+import { topic } from "../reconcile/topics.ts";
+import type { MachineWork, Observation } from "./machine-work.ts";
+
+export async function observeBareMetal({ pass, prepare }: MachineWork, wanted: NonNullable<MachineSpec["bareMetal"]>): Promise<Observation> {
+  const [aether, { metadata, spec }] = [connect(pass), pass.object];
+  const { name, userData } = marksOf(metadata, aether.access());
+  let machine = await ifFound(aether.machineClaims.get(name));
+  if (machine === undefined && spec.providerID !== undefined)
+    return { outcome: stalled("MachineLost", "its machine was released or retired; delete the Machine") };
+  if (machine === undefined) {
+    const { secretName, domain } = await prepare();
+    const base64 = await readUserData(pass.context.kube, metadata.namespace, { name: secretName });
+    if (!(await hasUserData(aether, userData))) await aether.secrets.set(userData, { body: { base64 } });
+    await aether.machineClaims.claim(name, { body: { class: wanted.class, labels: { ...wanted.labels, ...domain?.labels }, userData } });
+    machine = await aether.machineClaims.get(name);
+  }
+  const node = machine.node ?? machine.name;
+  const ip = machine.address === null ? [] : [{ type: "InternalIP", address: machine.address } as const];
+  return { outcome: describe(machine), providerID: metalProviderId(node), node, addresses: [{ type: "Hostname", address: node }, ...ip] };
+}
+
+/** The finalizer stays until the disks are wiped. */
+export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outcome | undefined> {
+  // A tenant has never had a claim, unless the credentials were replaced.
+  if (pass.connect().access().tenant !== undefined && pass.object.status?.node === undefined) return pass.removeFinalizer();
+  const aether = connect(pass);
+  const { name, userData } = marksOf(pass.object.metadata, aether.access());
+  const refusal = await ifFound(aether.machineClaims.end(name)).then(
+    () => undefined,
+    (error: unknown) => (isRefused(error, "illegal_transition", "conflict") ? refusalText(error) : Promise.reject(error as Error)),
+  );
+  const machine = await ifFound(aether.machineClaims.get(name));
+  if (machine !== undefined) return working("Deleting", refusal ?? waitText(machine), { again: 30_000 });
+  await removeUserData(aether, userData);
+  return pass.removeFinalizer();
+}
+
+function connect(pass: Pass<AetherMachine>): Aether {
+  const aether = pass.connect();
+  if (aether.access().tenant !== undefined)
+    throw new Interruption(stalled("Refused", "a tenant cannot claim machines; give the namespace the credentials of an operator of the cluster"));
+  for (const noun of ["machine", "agent"]) pass.watch(topic.noun(noun));
+  return aether;
+}
+
+const waitText = ({ name, phase, waits }: MachineShown): string =>
+  `machine ${name} is ${phase}${waits === null ? "" : `, and waits for ${waits.for}; see: ${waits.next}`}`;
+
+function describe(machine: MachineShown): Outcome {
+  const { name, phase, link } = machine;
+  if (phase === "failed") return stalled("MachineFailed", waitText(machine));
+  // Aether's drain moves nothing of Kubernetes, so such a machine serves on.
+  if (phase !== "active" && !(phase === "draining" && machine.request === null))
+    return working(phase.startsWith("install") ? "Installing" : "Unavailable", waitText(machine));
+  return link === "reachable" ? ready("Running") : unknown("NodeLost", `the agent of machine ${name} is not heard`);
+}

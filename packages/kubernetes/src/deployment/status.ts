@@ -1,0 +1,54 @@
+/** A workload, as its object shows it. Nothing in it changes by time alone, so an idle cluster causes no writes. */
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { vmProviderId } from "../base/provider-id.ts";
+import { ready, unknown, working, type Outcome } from "../reconcile/outcome.ts";
+
+const listedMax = 100;
+
+export const noWorkload = { state: undefined, replicas: 0, readyReplicas: 0, instances: undefined };
+
+export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean): Outcome {
+  const { name, state, instances, desired, waiting } = workload;
+  const more = { status: showWorkload(workload) };
+  const count = `${workload.ready} of ${desired} instances are ready`;
+  const details = [count, ...instanceMessages(instances)].join("; ");
+  if (state === "running") return ready("Running", count, more);
+  if (state === "stopped" && isStopWanted) return ready("Stopped", "it is stopped, as its spec says", more);
+  if (state === "stopped") return working("Stopped", `it is stopped; set desiredState: Running, or: aether workload start ${name}`, more);
+  if (waiting !== null) return working("Unschedulable", waiting.reasons.map(({ text }) => text).join("; "), more);
+  if (state === "starting" || state === "stopping") return working(state === "starting" ? "Starting" : "Stopping", details, more);
+  const isOnlyLost = instances.every((each) => each.ready || each.state === "unknown") && state === "degraded";
+  return isOnlyLost ? unknown("NodeLost", details, more) : working("Degraded", `${details}; see: aether logs ${name}`, more);
+}
+
+export const instanceMessages = (instances: readonly InstanceShown[]): readonly string[] =>
+  instances
+    .filter((each) => !each.ready)
+    .slice(0, 3)
+    .map(({ name, state, message }) => `${name} is ${state}${message === "" ? "" : `: ${message}`}`);
+
+export const showWorkload = ({ name, owner, state, ready: readyReplicas, instances, volumes }: WorkloadShown) => ({
+  workload: name,
+  owner,
+  state,
+  replicas: new Set(instances.map((each) => each.name)).size,
+  readyReplicas,
+  // While an instance moves it has two placements. The one that is ready stands first.
+  instances: instances
+    .toSorted((a, b) => slotOf(a) - slotOf(b) || Number(b.ready) - Number(a.ready))
+    .slice(0, listedMax)
+    .map(showInstance),
+  volumes: volumes.map(({ id }) => id).toSorted().slice(0, listedMax),
+});
+
+const slotOf = ({ name, workload }: InstanceShown): number => Number(name.slice(workload.length + 1));
+
+function showInstance(instance: InstanceShown) {
+  const { name, workload, node, state, address, nic } = instance;
+  const addresses = [
+    { type: "Hostname", address: name.replace(".", "-") },
+    ...(nic?.address == null ? [] : [{ type: "InternalIP", address: nic.address }]),
+  ];
+  const providerID = vmProviderId(workload, slotOf(instance));
+  return { name, node, state, ready: instance.ready, providerID, address: address ?? undefined, addresses };
+}

@@ -1,0 +1,82 @@
+/** Puts the controllers together, and runs them while this process leads. */
+import { once } from "node:events";
+import { log } from "../base/log.ts";
+import { reconcileCluster } from "../cluster-api/cluster.ts";
+import { DomainChooser } from "../cluster-api/failure-domains.ts";
+import { findParent, reconcileMachine, type Provider } from "../cluster-api/machine.ts";
+import { reconcileTemplate } from "../cluster-api/template.ts";
+import { reconcileDeployment } from "../deployment/reconcile.ts";
+import { sweepWorkloads } from "../deployment/sweep.ts";
+import { clusters, machines, watchFilterLabel, type AetherCluster, type AetherMachine, type Cluster, type Machine } from "../kinds/provider.ts";
+import * as kinds from "../kinds/resources.ts";
+import type { VirtualDeployment } from "../kinds/virtual-deployment.ts";
+import type { KubeClient } from "../kube/client.ts";
+import type { Informer } from "../kube/informer.ts";
+import { Controller, informerOf, type Context } from "../reconcile/controller.ts";
+import { Credentials } from "../reconcile/credentials.ts";
+import { Recorder } from "../reconcile/recorder.ts";
+import { Topics } from "../reconcile/topics.ts";
+import { reconcileMigration } from "./migration.ts";
+import { mirrorCluster } from "./mirror.ts";
+
+export interface Settings {
+  /** Undefined: all. */
+  readonly namespace: string | undefined;
+  readonly watchFilter: string | undefined;
+  readonly isProvider: boolean;
+}
+
+/** Passes of one kind at a time. They mostly wait for one of the two servers. */
+const workers = 16;
+
+export async function runControllers(kube: KubeClient, { namespace, watchFilter, isProvider }: Settings, signal: AbortSignal): Promise<void> {
+  const stopped = signal.aborted ? Promise.resolve() : once(signal, "abort");
+  const [topics, recorder] = [new Topics(), new Recorder(kube, signal)];
+  const selection = { namespace, ...(watchFilter !== undefined && { labelSelector: `${watchFilterLabel}=${watchFilter}` }) };
+  const finalizer = `aether.infra/in-use${watchFilter === undefined ? "" : `-${watchFilter}`}`;
+  const isInUse = (name: string): boolean => users.some((informer) => hasAnyIn(informer, name));
+  const credentials = new Credentials({ kube, topics, namespace, signal, finalizer, isInUse });
+  const context: Context = { kube, signal, selection, topics, credentials, recorder };
+
+  const deployments: Controller<VirtualDeployment> = new Controller(context, kinds.virtualDeployments, (pass) =>
+    reconcileDeployment(pass, findParent(pass, capi?.provider)),
+  );
+  const migrations = new Controller(context, kinds.volumeMigrations, reconcileMigration);
+  const capi = isProvider ? startProvider(context, deployments.informer) : undefined;
+  // These objects are in no namespace and have no labels, so only an operator of everything keeps them.
+  const mirror = (namespace ?? watchFilter) === undefined ? mirrorCluster(context, kube.config.namespace) : undefined;
+  const users: readonly Pick<Informer, "all">[] = [deployments.informer, migrations.informer, ...(capi ? [capi.provider.aetherMachines] : [])];
+
+  const controllers = [deployments, migrations, ...(capi?.controllers ?? []), ...(mirror?.controllers ?? [])];
+  const informers = [credentials.informer, ...controllers.map(({ informer }) => informer), capi?.provider.clusters, capi?.provider.machines];
+  const queues = [credentials.protection, ...controllers.map(({ queue }) => queue), ...(mirror ? [mirror.queue] : [])];
+  // With half a list, an owner would seem to be missing.
+  await Promise.race([Promise.all(informers.map(async (informer) => informer?.synced)), stopped]);
+  if (!signal.aborted) {
+    for (const queue of queues) queue.start(workers);
+    log("info", "controllers-started");
+    void sweepWorkloads(context, deployments);
+  }
+  await stopped;
+  await Promise.all(queues.map((queue) => queue.stop()));
+}
+
+function hasAnyIn(informer: Pick<Informer, "all">, namespace: string): boolean {
+  for (const { metadata } of informer.all()) if (metadata.namespace === namespace) return true;
+  return false;
+}
+
+function startProvider(context: Context, deployments: Informer<VirtualDeployment>) {
+  const owners = { isOptional: true, labelSelector: "" };
+  const ofClusters: Controller<AetherCluster> = new Controller(context, kinds.aetherClusters, (pass) => reconcileCluster(pass, provider.clusters), true);
+  const ofMachines: Controller<AetherMachine> = new Controller(context, kinds.aetherMachines, (pass) => reconcileMachine(pass, provider), true);
+  const provider: Provider = {
+    clusters: informerOf<Cluster>(context, clusters, owners),
+    machines: informerOf<Machine>(context, machines, owners),
+    aetherClusters: ofClusters.informer,
+    aetherMachines: ofMachines.informer,
+    deployments,
+    chooser: new DomainChooser(ofMachines.informer),
+  };
+  return { provider, controllers: [ofClusters, ofMachines, new Controller(context, kinds.aetherMachineTemplates, reconcileTemplate)] };
+}

@@ -1,0 +1,76 @@
+/** `aether-kubernetes operator`. See docs/guides/kubernetes/operator.md. */
+import { randomUUID } from "node:crypto";
+import { once, setMaxListeners } from "node:events";
+import { createServer } from "node:http";
+import { hostname } from "node:os";
+import { parseArgs } from "node:util";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { log } from "../base/log.ts";
+import { pause, retryMs } from "../base/pause.ts";
+import { aetherMachines, virtualDeployments } from "../kinds/resources.ts";
+import { KubeClient } from "../kube/client.ts";
+import { loadKubeConfig } from "../kube/config.ts";
+import { whileLeading } from "../kube/lease.ts";
+import { runControllers, type Settings } from "./controllers.ts";
+
+const usage = `usage: aether-kubernetes operator [FLAGS]
+
+Keeps Aether as the objects of Kubernetes say. Of several operators with one Lease, one works.
+
+--cluster-api         also serve AetherCluster, AetherMachine and their templates
+--namespace NAME      serve only this namespace (all)
+--watch-filter VALUE  serve only objects whose label cluster.x-k8s.io/watch-filter has this value
+--kubeconfig FILE     outside a pod; its context's namespace counts as the operator's own
+--lease NAME          the Lease in the operator's own namespace (aether-operator)
+--health-port PORT    answer /healthz and /readyz there (nowhere)
+
+example: aether-kubernetes operator --kubeconfig ~/.kube/config --cluster-api
+`;
+
+const options = {
+  "cluster-api": { type: "boolean", default: false },
+  namespace: { type: "string", default: "" },
+  "watch-filter": { type: "string", default: "" },
+  kubeconfig: { type: "string" },
+  lease: { type: "string", default: "aether-operator" },
+  "health-port": { type: "string" },
+  help: { type: "boolean", short: "h", default: false },
+} as const;
+
+export async function main(words: readonly string[], stop: AbortSignal): Promise<number> {
+  const { values } = parseArgs({ args: [...words], options });
+  if (values.help) {
+    process.stdout.write(usage);
+    return 0;
+  }
+  const kube = new KubeClient(loadKubeConfig(values.kubeconfig), "aether-operator");
+  const settings = { namespace: values.namespace || undefined, watchFilter: values["watch-filter"] || undefined, isProvider: values["cluster-api"] };
+  let isReady = false;
+  if (values["health-port"] !== undefined) {
+    const server = createServer(({ url }, answer) => answer.writeHead(url === "/healthz" || (url === "/readyz" && isReady) ? 200 : 503).end());
+    await once(server.listen(Number(values["health-port"])), "listening");
+  }
+  await awaitDefinitions(kube, settings, stop);
+  // An operator that waits for the Lease is ready too, or no rollout of its Deployment would end.
+  isReady = true;
+  const lease = { namespace: kube.config.namespace, name: values.lease, identity: `${hostname()}_${randomUUID()}` };
+  const end = await whileLeading(kube, lease, stop, (signal) => {
+    setMaxListeners(0, signal);
+    return runControllers(kube, settings, signal);
+  });
+  if (end === "lost") log("error", "lease-lost", { message: "another operator may work by now, so this one ends" });
+  return end === "lost" ? 1 : 0;
+}
+
+/** Until the server answers, has our CRDs, and lets us read. */
+async function awaitDefinitions(kube: KubeClient, { namespace, isProvider }: Settings, stop: AbortSignal): Promise<void> {
+  for (let failures = 0; !stop.aborted; await pause(retryMs(failures++), stop)) {
+    try {
+      for (const resource of [virtualDeployments, ...(isProvider ? [aetherMachines] : [])])
+        await kube.list(resource, { namespace, fieldSelector: "metadata.name=-" }, () => undefined);
+      return;
+    } catch (error) {
+      log("warn", "not-ready", { error: errorText(error), hint: "are the CRDs and the roles of the chart installed?" });
+    }
+  }
+}

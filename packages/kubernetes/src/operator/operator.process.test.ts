@@ -1,0 +1,237 @@
+/** docs/guides/kubernetes/operator.md, with the chart's roles and real machines. The tests share one stage, and follow one another. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed } from "vitest";
+import { clusterStatuses, nodeStatuses, virtualDeployments as avds, volumeMigrations } from "../kinds/resources.ts";
+import { secrets, type Secret } from "../kube/objects.ts";
+import { hasKubernetes } from "../testing/kube-cluster.ts";
+import { idleMachine, namespaces, patience, Stage } from "../testing/stage.ts";
+
+describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { timeout: 400_000 }, () => {
+  const stage = new Stage();
+  const { kube } = stage;
+  const audit = join(kube.folder, "audit.log");
+  const until = (key: string, resource = avds) => {
+    onTestFailed(() => console.error(stage.operators.at(-1)?.log().slice(-3_000)));
+    return expect.poll(() => stage.readiness(resource, key), patience);
+  };
+  const withData = { ...idleMachine, volumes: [{ name: "data", size: "4Mi" }] };
+  /** Its placement and how often that has started: a restart changes one of them. */
+  const startsOf = async (key: string) => (await stage.workload(key))?.instances.map(({ placement, run, restarts }) => [placement, run, restarts]);
+  const eventsOf = (name: string) => kube.kubectl(["-n", "shop", "get", "events", `--field-selector=involvedObject.name=${name}`]);
+
+  beforeAll(async () => {
+    const policy = join(kube.folder, "audit.json");
+    const users = ["system:serviceaccount:aether-system:aether-operator"];
+    const rules = [{ level: "Metadata", users, verbs: ["create", "update", "patch", "delete"], omitStages: ["RequestReceived"] }];
+    writeFileSync(policy, JSON.stringify({ apiVersion: "audit.k8s.io/v1", kind: "Policy", rules }));
+    await stage.start([], { apiServerFlags: [`--audit-policy-file=${policy}`, `--audit-log-path=${audit}`] });
+    await stage.setCredentials("aether-system", await stage.addPerson("status", "--role", "viewer"));
+    stage.startOperator();
+  }, 600_000);
+  afterAll(() => stage.dispose(), 200_000);
+
+  it("helm --wait ends only when the machine runs, and kubectl shows why it waits", async () => {
+    const site = join(kube.folder, "site");
+    mkdirSync(join(site, "templates"), { recursive: true });
+    writeFileSync(join(site, "Chart.yaml"), "{apiVersion: v2, name: site, version: 1.0.0}");
+    const spec = { ...withData, constraints: { labels: { disk: "ssd" } }, environment: { logLevel: "debug" } };
+    writeFileSync(join(site, "templates/web.yaml"), JSON.stringify({ ...avds, plural: undefined, metadata: { name: "web" }, spec }));
+    let isInstalled = false;
+    const installing = kube.run("helm", ["install", "site", site, "-n", "shop", "--wait", "--timeout=5m"]).finally(() => (isInstalled = true));
+    await until("web").toMatch(/^False Unschedulable: .*label/);
+    await sleep(5_000);
+    expect(isInstalled).toBe(false);
+    await stage.run("node", "label", "n1", "disk=ssd");
+    expect(await installing).toMatchObject({ code: 0 });
+    expect(await stage.workload("web")).toMatchObject({
+      state: "running",
+      tenant: "shop",
+      owner: expect.stringMatching(/^kubernetes\/\w+\/k8s@shop$/),
+      spec: { template: { kind: "vm", environment: { logLevel: "debug" }, resources: { cpuMillis: 100, memoryBytes: 2 ** 25 } } },
+    });
+    await kube.kubectl(["-n", "shop", "wait", "avd/web", "--for=condition=Ready"]);
+    expect(await kube.kubectl(["-n", "shop", "get", "aether"])).toMatch(/web +True +Running +n1 /);
+    await expect.poll(() => eventsOf("web")).toMatch(/Normal +Running/);
+  });
+
+  it("scaling restarts nothing, not even after a newer image was uploaded, and nobody else changes the workload", async () => {
+    const [before, disk] = [await startsOf("web"), join(stage.cli.folder, "newer.raw")];
+    writeFileSync(disk, Buffer.alloc(2 ** 21));
+    await stage.run("artifact", "upload", disk, "--name", "blank@shop");
+    for (const replicas of [2, 1]) {
+      await kube.kubectl(["-n", "shop", "scale", "avd/web", `--replicas=${replicas}`]);
+      await until("web").toBe(`True Running: ${replicas} of ${replicas} instances are ready`);
+    }
+    await expect.poll(() => startsOf("web"), patience).toEqual(before);
+    await expect(stage.aether.workloads.remove(stage.workloadName("web"), { body: {} })).rejects.toThrow("belongs to the owner");
+  });
+
+  it("flux finds no drift in what the operator has reconciled, and finds a real one", async () => {
+    const folder = join(kube.folder, "git");
+    mkdirSync(folder);
+    const object = { apiVersion: avds.apiVersion, kind: avds.kind, metadata: { name: "synced", namespace: "shop" } };
+    writeFileSync(join(folder, "synced.yaml"), JSON.stringify({ ...object, spec: { ...idleMachine, desiredState: "Running" } }));
+    const components = (await kube.run("flux", ["install", "--export", "--components=kustomize-controller"])).stdout.split(/^---\n/m);
+    await kube.kubectl(["create", "-f", "-"], components.find((each) => each.includes("kind: CustomResourceDefinition")));
+    await kube.kubectl(["wait", "--for=condition=Established", "crd/kustomizations.kustomize.toolkit.fluxcd.io"]);
+    const spec = { interval: "1m", prune: true, sourceRef: { kind: "GitRepository", name: "git" } };
+    await stage.create({ apiVersion: "kustomize.toolkit.fluxcd.io/v1", kind: "Kustomization", plural: "kustomizations" }, "git", { spec });
+    const flux = (verb: string) => kube.run("flux", [verb, "kustomization", "git", "-n", "shop", "--path", folder]);
+    await kube.kubectl(["apply", "--server-side", "--field-manager=kustomize-controller", "-f", "-"], (await flux("build")).stdout);
+    await until("synced").toMatch(/^True Running/);
+    expect(await flux("diff")).toMatchObject({ code: 0, stdout: "" });
+    await stage.patch(avds, "synced", { spec: { desiredState: "Stopped" } });
+    expect(await flux("diff")).toMatchObject({ code: 1, stdout: expect.stringContaining("desiredState") });
+    await until("synced").toMatch(/^True Stopped/);
+    expect(await stage.workload("synced")).toMatchObject({ state: "stopped" });
+    await stage.patch(avds, "synced", { spec: { desiredState: "Running" } });
+    await until("synced").toMatch(/^True Running/);
+  });
+
+  it.each([
+    [{ memory: "much" }, /^False InvalidSpec: spec\.memory: memory must be a size/],
+    [{ image: "./disk.raw" }, /^False InvalidSpec: spec\.image: .* is no name of an artifact/],
+    [{ environment: { A: "${env:PATH}" } }, /^False InvalidSpec: spec\.environment\.A: /],
+    [{ pool: "other" }, /^False Refused: .*may not use the pool other/],
+    [{ image: "missing" }, /^False Waiting: there is no artifact "missing"/],
+    [{ cloudInit: { userDataSecretRef: { name: "boot" } } }, /^False UserDataInvalid: .*operator\.readSecrets=true/],
+  ])("%j says what is wrong, makes nothing, and can be deleted", async (keys, readiness) => {
+    await stage.create(avds, "wrong", { spec: { ...idleMachine, ...keys } });
+    await until("wrong").toMatch(readiness);
+    const types = (await stage.get(avds, "wrong"))?.status?.conditions?.map(({ type }) => type);
+    expect(types).toEqual(["Ready", readiness.source.includes("Waiting") ? "Reconciling" : "Stalled"]);
+    expect(await stage.workload("wrong")).toBeUndefined();
+    await stage.remove(avds, "wrong");
+    await until("wrong").toBe("gone");
+  });
+
+  it("the status objects show the cluster and its nodes, whatever others write there", async () => {
+    await until("/under-k8s", clusterStatuses).toMatch(/^True Healthy/);
+    expect((await stage.get(clusterStatuses, "/under-k8s"))?.status).toMatchObject({ leader: "n1", nodes: 1, featureLevel: 6 });
+    const labels = async () => (await stage.get(nodeStatuses, "/n1"))?.status?.["labels"] as unknown;
+    await stage.run("node", "label", "n1", "rack=r7");
+    await expect.poll(labels, patience).toEqual({ disk: "ssd", rack: "r7" });
+    await stage.patch(nodeStatuses, "/n1", { status: { labels: { rack: "forged" } } }, "status");
+    await kube.client.create(nodeStatuses, { metadata: { name: "ghost" } });
+    await expect.poll(labels, patience).toEqual({ disk: "ssd", rack: "r7" });
+    await until("/ghost", nodeStatuses).toBe("gone");
+  });
+
+  it("a migration moves a volume once, and its spec cannot change", async () => {
+    await stage.addNamespace("ops", stage.accessOf("root"));
+    const [volume] = (await stage.get(avds, "web"))!.status!["volumes"] as string[];
+    const location = join(stage.cli.folder, "elsewhere");
+    mkdirSync(location);
+    const spec = { volume, storage: { driver: "folder", location }, cold: true, keepSource: "0s", bandwidth: "100Mi" };
+    await stage.create(volumeMigrations, "move", { spec }, { namespace: "ops" });
+    await stage.create(volumeMigrations, "typo", { spec: { volume: "none.0.data", node: "n1" } }, { namespace: "ops" });
+    await expect(stage.patch(volumeMigrations, "ops/move", { spec: { cold: false } })).rejects.toThrow("the spec cannot change");
+    await until("ops/move", volumeMigrations).toMatch(/^True Succeeded/);
+    expect((await stage.get(volumeMigrations, "ops/move"))?.status).toMatchObject({ phase: "Succeeded", checksum: expect.any(String) });
+    expect(await stage.aether.workloads.volume(volume!)).toMatchObject({ location });
+    expect((await stage.aether.operations.list()).operations).toHaveLength(1);
+    await until("ops/typo", volumeMigrations).toMatch(/^False Waiting: there is no volume/);
+    await until("web").toMatch(/^True Running/);
+  });
+
+  it("nothing is written while nothing changes, and a stop by hand is reported", async () => {
+    const writes = async () => ({
+      kubernetes: readFileSync(audit, "utf8").split("\n").filter((line) => !line.includes("/leases")).length,
+      aether: (await stage.workload("web"))?.version,
+    });
+    await sleep(3_000);
+    const before = await writes();
+    // Longer than every period of the operator. The bench waits for a whole minute.
+    await sleep(20_000);
+    expect(await writes()).toEqual(before);
+    await stage.aether.workloads.stop(stage.workloadName("web"));
+    await until("web").toMatch(/^False Stopped/);
+    expect((await writes()).kubernetes).toBeGreaterThan(before.kubernetes);
+    await stage.aether.workloads.start(stage.workloadName("web"));
+    await until("web").toMatch(/^True Running/);
+  });
+
+  it("deleting an object keeps its volumes for the next of its name, unless it says otherwise", async () => {
+    const ids = async () => (await stage.workload("web"))?.volumes.map(({ id }) => id);
+    const volumes = await ids();
+    await kube.kubectl(["-n", "shop", "delete", "avd/web"]);
+    expect([(await stage.workload("web"))?.state, await ids()]).toEqual(["removed", volumes]);
+    await stage.create(avds, "web", { spec: { ...withData, deletionPolicy: "DeleteVolumes" } });
+    await until("web").toMatch(/^True Running/);
+    expect(await ids()).toEqual(volumes);
+    await kube.kubectl(["-n", "shop", "delete", "avd/web"]);
+    await expect.poll(() => stage.workload("web"), patience).toBeUndefined();
+  });
+
+  it("an object that has merely gone missing deletes nothing, and is reported", async () => {
+    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await startsOf("synced")];
+    await stage.operators.at(-1)?.stop();
+    await stage.remove(avds, "synced");
+    await stage.patch(avds, "synced", { metadata: { finalizers: [] } });
+    stage.startOperator();
+    await expect.poll(() => eventsOf("aether-credentials"), patience).toMatch(/Warning +Orphan .* runs on without its object synced/);
+    await stage.create(avds, "synced", { spec });
+    await until("synced").toMatch(/^True Running/);
+    expect(await startsOf("synced")).toEqual(before);
+  });
+
+  it("new credentials take over what the object had, and those of another tenant or cluster of Kubernetes touch nothing", async () => {
+    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await startsOf("synced")];
+    await stage.setCredentials("shop", stage.accessOf("root"));
+    await until("synced").toMatch(/^False CredentialsChanged/);
+    await stage.setCredentials("shop", Buffer.from("-----BEGIN CERTIFICATE-----\n"));
+    await until("synced").toMatch(/^False CredentialsInvalid: access.pem .* holds no certificate/);
+    const second = await stage.addPerson("second", "--tenant", "shop");
+    await stage.setCredentials("shop", Buffer.from(`\uFEFF${second.toString().replaceAll("\n", "\r\n")}`));
+    await expect.poll(async () => (await stage.workload("synced"))?.owner, patience).toMatch(/\/second@shop$/);
+    await until("synced").toMatch(/^True Running/);
+
+    // The same object as another cluster of Kubernetes would have it: without a status, and with its own credentials.
+    await stage.operators.at(-1)?.stop();
+    await stage.remove(avds, "synced");
+    await stage.patch(avds, "synced", { metadata: { finalizers: [] } });
+    await stage.setCredentials("shop", stage.accessOf("k8s"));
+    await stage.create(avds, "synced", { spec: { ...spec, memory: "64Mi" } });
+    stage.startOperator();
+    await until("synced").toMatch(/^False Conflict: .* belongs to the owner .*second@shop/);
+    await kube.kubectl(["-n", "shop", "delete", "avd/synced"]);
+    expect(await startsOf("synced")).toEqual(before);
+  });
+
+  it("a namespace is deleted with its machines, although its credentials go at the same time", async () => {
+    await stage.addNamespace("brief");
+    await stage.create(avds, "one", { spec: idleMachine }, { namespace: "brief" });
+    await until("brief/one").toMatch(/^False CredentialsMissing/);
+    await stage.setCredentials("brief", stage.accessOf("k8s"));
+    await until("brief/one").toMatch(/^True Running/);
+    await stage.remove(namespaces, "/brief");
+    await expect.poll(() => stage.get(namespaces, "/brief"), patience).toBeUndefined();
+    expect(await stage.workload("brief/one")).toBeUndefined();
+  });
+
+  it("the credentials follow a rotation of the cluster secret, also across a restart", async () => {
+    await stage.create(avds, "last", { spec: { ...idleMachine, replicas: 0 } });
+    await until("last").toMatch(/^True Running/);
+    await stage.run("operator", "revoke", "second");
+    // This client is in no Secret, and follows only while it is used.
+    const using = setInterval(() => void stage.aether.cluster.level().catch(() => undefined), 2_000);
+    await stage.run("cluster", "rotate-secret", "--yes").finally(() => clearInterval(using));
+    expect((await stage.get(secrets, "aether-credentials")) as Secret | undefined).toHaveProperty(["data", "renewed.pem"]);
+    await stage.operators.at(-1)?.stop();
+    stage.startOperator();
+    await stage.patch(avds, "last", { spec: { priority: 10 } });
+    await until("last").toMatch(/^True Running/);
+  });
+
+  it("Ready is unknown while the credentials are refused or Aether is away, and Kubernetes has refused nothing", async () => {
+    await stage.run("operator", "revoke", "k8s@shop");
+    await until("last").toMatch(/^Unknown CredentialsRefused: .*revoked/);
+    await stage.cli.killMember("n1");
+    await until("/under-k8s", clusterStatuses).toMatch(/^Unknown AetherUnreachable: no member answers/);
+    await until("/n1", nodeStatuses).toMatch(/^Unknown/);
+    expect(stage.denials).toEqual([]);
+  });
+});

@@ -1,0 +1,160 @@
+/** Runs one kind's passes, and writes what they find into the status. See docs/internals/kubernetes/operator.md. */
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import type { Aether } from "../aether/client.ts";
+import { isMovedAway } from "../kinds/provider.ts";
+import { readyOf, type Status } from "../kinds/resources.ts";
+import { hasStatus, type KubeClient, type Selection } from "../kube/client.ts";
+import { Informer } from "../kube/informer.ts";
+import { keyOf, type KubeObject, type Resource } from "../kube/objects.ts";
+import { WorkQueue } from "../kube/work-queue.ts";
+import type { Credentials } from "./credentials.ts";
+import { Interruption, nextStatus, outcomeOfRefusal, type Outcome } from "./outcome.ts";
+import type { Recorder } from "./recorder.ts";
+import { topic, type Topics } from "./topics.ts";
+
+export interface Context {
+  readonly kube: KubeClient;
+  readonly signal: AbortSignal;
+  readonly selection: Selection;
+  readonly topics: Topics;
+  readonly credentials: Credentials;
+  readonly recorder: Recorder;
+}
+
+type Reconciled = KubeObject<unknown, Status>;
+
+/** Undefined leaves the status as it is. */
+export type Reconcile<T extends Reconciled> = (pass: Pass<T>) => Promise<Outcome | undefined>;
+
+const finalizer = "aether.infra/finalizer";
+
+/** An informer whose changes wake the passes that have read from it. */
+export function informerOf<T extends KubeObject>(
+  { kube, signal, selection, topics }: Context,
+  resource: Resource,
+  { onChange, ...options }: Selection & { readonly isOptional?: boolean; readonly onChange?: (object: T) => void },
+): Informer<T> {
+  const publish = (object: T): void => {
+    topics.publish(topic.object(resource, object.metadata));
+    onChange?.(object);
+  };
+  return new Informer<T>(kube, resource, { ...selection, ...options, onChange: publish }, signal);
+}
+
+export class Controller<T extends Reconciled> {
+  readonly informer: Informer<T>;
+  readonly queue: WorkQueue;
+  readonly #subscriptions = new Map<string, (() => void)[]>();
+  readonly #context: Context;
+  readonly #reconcile: Reconcile<T>;
+  readonly #isPausable: boolean;
+
+  /** `isPausable`: its objects always have the condition Paused. */
+  constructor(context: Context, resource: Resource, reconcile: Reconcile<T>, isPausable = false) {
+    [this.#context, this.#reconcile, this.#isPausable] = [context, reconcile, isPausable];
+    this.queue = new WorkQueue(resource.kind, (key) => this.#run(key).catch((error: unknown) => (error instanceof Interruption ? undefined : Promise.reject(error as Error))));
+    const onChange = ({ metadata }: T): void => {
+      this.queue.add(keyOf(metadata));
+      if (metadata.namespace !== undefined) context.credentials.protection.add(metadata.namespace);
+    };
+    this.informer = informerOf(context, resource, { onChange });
+  }
+
+  async #run(key: string): Promise<Outcome["again"]> {
+    for (const end of this.#subscriptions.get(key) ?? []) end();
+    this.#subscriptions.delete(key);
+    const [name = "", namespace] = key.split("/").toReversed();
+    const object = this.informer.get({ namespace, name });
+    // Only a deletion that a finalizer holds up deletes anything in Aether. An object that is simply gone does not.
+    if (object === undefined || isMovedAway(object)) return;
+    if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers?.includes(finalizer) !== true) return;
+    const [ends, wake] = [[] as (() => void)[], () => this.queue.add(key)];
+    this.#subscriptions.set(key, ends);
+    const pass = new Pass(this.#context, this.informer, object, (watched) => ends.push(this.#context.topics.subscribe(watched, wake)));
+    const found = await this.#reconcile(pass).catch((error: unknown) => {
+      if (error instanceof Interruption) return error.outcome;
+      return outcomeOfRefusal(error) ?? Promise.reject(error as Error);
+    });
+    if (found !== undefined) await this.#report(pass, found);
+    return found?.again;
+  }
+
+  async #report(pass: Pass<T>, found: Outcome): Promise<void> {
+    const { reason, status } = readyOf(pass.object) ?? {};
+    if (!(await pass.writeStatus(nextStatus(pass.object, found, this.#isPausable)))) return;
+    if (found.state === "paused" || reason === found.reason) return;
+    const isWarning = found.state !== "ready" && (found.state !== "working" || found.again === "retry" || status === "True");
+    const isPlanned = ["Deleting", "Starting", "Stopped"].includes(found.reason);
+    this.#context.recorder.record(pass.object, isWarning && !isPlanned ? "Warning" : "Normal", found.reason, found.message);
+  }
+}
+
+/** One reconciliation of one object. Each write demands that the object is still the one that was read. */
+export class Pass<T extends Reconciled> {
+  /** With this pass's writes. */
+  object: T;
+  readonly context: Context;
+  /** Wakes the object at the next publication. Call it before reading what the topic is about. */
+  readonly watch: (topic: string) => void;
+  readonly #informer: Informer<T>;
+
+  constructor(context: Context, informer: Informer<T>, object: T, watch: (topic: string) => void) {
+    [this.context, this.#informer, this.object, this.watch] = [context, informer, object, watch];
+  }
+
+  get isDeleted(): boolean {
+    return this.object.metadata.deletionTimestamp !== undefined;
+  }
+
+  /** With the credentials of the object's namespace. Ends the pass unless Aether answers. */
+  connect(namespace = this.object.metadata.namespace ?? ""): Aether {
+    this.watch(topic.credentials(namespace));
+    return this.context.credentials.open(namespace);
+  }
+
+  /** Another object of the namespace, whose changes wake this one. */
+  read<O extends KubeObject>(informer: Informer<O>, name: string | undefined): O | undefined {
+    if (name === undefined) return undefined;
+    const ref = { namespace: this.object.metadata.namespace, name };
+    this.watch(topic.object(informer.resource, ref));
+    return informer.get(ref);
+  }
+
+  /** Before anything is destroyed: ends the pass if the server has another object than the informer, whose change then wakes it. */
+  async confirm(): Promise<void> {
+    const { metadata } = this.object;
+    const stored = await this.context.kube.get(this.#informer.resource, metadata);
+    if (stored?.metadata.resourceVersion !== metadata.resourceVersion) throw new Interruption();
+  }
+
+  /** Before anything is made in Aether. */
+  async addFinalizer(): Promise<void> {
+    const { finalizers = [] } = this.object.metadata;
+    if (!finalizers.includes(finalizer)) await this.patch({ metadata: { finalizers: [...finalizers, finalizer] } });
+  }
+
+  async removeFinalizer(): Promise<undefined> {
+    await this.patch({ metadata: { finalizers: this.object.metadata.finalizers?.filter((each) => each !== finalizer) } });
+  }
+
+  async patch(patch: { readonly metadata?: object; readonly spec?: object }): Promise<void> {
+    const { metadata } = this.object;
+    const guarded = { ...patch, metadata: { ...patch.metadata, resourceVersion: metadata.resourceVersion } };
+    await this.#take(this.context.kube.patch<T>(this.#informer.resource, metadata, guarded));
+  }
+
+  /** False if it has this status already. */
+  async writeStatus(next: object): Promise<boolean> {
+    const status: unknown = JSON.parse(JSON.stringify(next));
+    if (isSameJson(status, this.object.status)) return false;
+    await this.#take(this.context.kube.update<T>(this.#informer.resource, { ...(this.object as Reconciled), status }, "status"));
+    return true;
+  }
+
+  async #take(writing: Promise<T>): Promise<void> {
+    const written = await writing.catch((error: unknown) => Promise.reject(hasStatus(error, 404) ? new Interruption() : (error as Error)));
+    this.#informer.remember(written, this.object);
+    this.object = written;
+    this.context.topics.publish(topic.object(this.#informer.resource, written.metadata));
+  }
+}

@@ -1,0 +1,107 @@
+/** A namespace acts in Aether as the person whose access file its Secret holds, and has no other rights there. */
+import { hash } from "node:crypto";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { formatCertificates, parseAccess, withCertificates, type Access } from "../aether/access.ts";
+import type { Aether } from "../aether/client.ts";
+import type { KubeClient } from "../kube/client.ts";
+import { Informer } from "../kube/informer.ts";
+import { secrets, type Secret } from "../kube/objects.ts";
+import { WorkQueue } from "../kube/work-queue.ts";
+import { Interruption, stalled, working, type Outcome } from "./outcome.ts";
+import { Session } from "./session.ts";
+import { topic, type Topics } from "./topics.ts";
+
+const [name, accessKey, renewedKey] = ["aether-credentials", "access.pem", "renewed.pem"];
+
+export interface CredentialsOptions {
+  readonly kube: KubeClient;
+  readonly topics: Topics;
+  readonly namespace: string | undefined;
+  readonly signal: AbortSignal;
+  readonly finalizer: string;
+  /** Whether an object of the namespace needs the credentials for its deletion. */
+  readonly isInUse: (namespace: string) => boolean;
+}
+
+export class Credentials {
+  readonly informer: Informer<Secret>;
+  /** Of namespaces. A namespace or a chart is deleted in any order, so a finalizer keeps the Secret while it is in use. */
+  readonly protection: WorkQueue;
+  /** By the digest of the access file. */
+  readonly sessions = new Map<string, Session>();
+  readonly #byNamespace = new Map<string, Session | Outcome>();
+  readonly #o: CredentialsOptions;
+
+  constructor(o: CredentialsOptions) {
+    this.#o = o;
+    this.protection = new WorkQueue("credentials", (namespace) => this.#protect(namespace));
+    const selection = { namespace: o.namespace, fieldSelector: `metadata.name=${name}` };
+    this.informer = new Informer(o.kube, secrets, { ...selection, onChange: (secret, isGone) => this.#take(secret, isGone) }, o.signal);
+  }
+
+  /** Throws an {@link Interruption} unless Aether answers. `topic.credentials` is published when that changes. */
+  open(namespace: string): Aether {
+    const found = this.#byNamespace.get(namespace) ?? missing(namespace);
+    if (found instanceof Session && found.isOpen) return found.aether;
+    throw new Interruption(found instanceof Session ? found.fault : found);
+  }
+
+  secretOf(namespace: string): Secret | undefined {
+    return this.informer.get({ namespace, name });
+  }
+
+  #take(secret: Secret, isGone: boolean): void {
+    const { namespace = "" } = secret.metadata;
+    const [before, now] = [this.#byNamespace.get(namespace), isGone ? undefined : this.#connect(secret)];
+    this.protection.add(namespace);
+    if (now === before) return;
+    if (now === undefined) this.#byNamespace.delete(namespace);
+    else this.#byNamespace.set(namespace, now);
+    if (now instanceof Session) now.namespaces.add(namespace);
+    if (before instanceof Session) before.namespaces.delete(namespace);
+    for (const [digest, session] of this.sessions) if (session.namespaces.size === 0 && this.sessions.delete(digest)) session.close();
+    this.#o.topics.publish(topic.credentials(namespace));
+  }
+
+  #connect({ data = {} }: Secret): Session | Outcome {
+    const [file, renewed = ""] = [data[accessKey], data[renewedKey]];
+    if (file === undefined)
+      return stalled("CredentialsInvalid", `the Secret ${name} has no key ${accessKey}; make it with --from-file=${accessKey}=FILE`);
+    const digest = hash("sha256", file);
+    const known = this.sessions.get(digest);
+    if (known !== undefined) return known;
+    try {
+      const given = parseAccess(Buffer.from(file, "base64"), `${accessKey} of the Secret ${name}`);
+      const kept = withCertificates(given, Buffer.from(renewed, "base64").toString());
+      const access = kept.certificate.validFromDate >= given.certificate.validFromDate ? kept : given;
+      const session: Session = new Session(access, this.#o.topics, (next) => this.#keep(session, next));
+      this.sessions.set(digest, session);
+      return session;
+    } catch (error) {
+      return stalled("CredentialsInvalid", errorText(error));
+    }
+  }
+
+  /** Under a key of its own, so that Flux or Helm, which manage the access file, see no drift and undo nothing. */
+  async #keep({ namespaces }: Session, access: Access): Promise<void> {
+    const data = { [renewedKey]: Buffer.from(formatCertificates(access)).toString("base64") };
+    for (const namespace of namespaces) await this.#o.kube.patch(secrets, { namespace, name }, { data });
+  }
+
+  async #protect(namespace: string): Promise<void> {
+    const { kube, finalizer, isInUse } = this.#o;
+    const secret = this.secretOf(namespace);
+    if (secret === undefined) return;
+    const { finalizers = [], resourceVersion, deletionTimestamp } = secret.metadata;
+    const isNeeded = isInUse(namespace);
+    if (isNeeded === finalizers.includes(finalizer) || (isNeeded && deletionTimestamp !== undefined)) return;
+    const next = isNeeded ? [...finalizers, finalizer] : finalizers.filter((each) => each !== finalizer);
+    this.informer.remember(await kube.patch(secrets, secret.metadata, { metadata: { resourceVersion, finalizers: next } }), secret);
+  }
+}
+
+const missing = (namespace: string): Outcome =>
+  working(
+    "CredentialsMissing",
+    `the namespace has no Secret ${name}; to make it: kubectl -n ${namespace} create secret generic ${name} --from-file=${accessKey}=FILE`,
+  );

@@ -1,0 +1,81 @@
+/** One access file's connection to Aether, which all namespaces with that file share. Its feed wakes what an event is about. */
+import { eventCatalog } from "@aether/core/internal/catalog";
+import type { Entry } from "@aether/core/internal/api/operations";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { Access } from "../aether/access.ts";
+import { connectAether, ifFound, isRefused, type Aether } from "../aether/client.ts";
+import { AetherError } from "../aether/connection.ts";
+import { log } from "../base/log.ts";
+import { pause, retryMs } from "../base/pause.ts";
+import { refusalText, unknown, type Outcome } from "./outcome.ts";
+import { topic, type Topics } from "./topics.ts";
+
+/** An election, or the restart of a member, is shorter than this and changes no status. */
+const outageMs = 10_000;
+
+export class Session {
+  readonly aether: Aether;
+  readonly namespaces = new Set<string>();
+  /** Passes run only while the feed is open. So none misses a change, and a cluster that is away holds up no other. */
+  isOpen = false;
+  /** What objects say after it has not been open for a while. */
+  fault: Outcome | undefined;
+  readonly #topics: Topics;
+  readonly #closing = new AbortController();
+
+  constructor(access: Access, topics: Topics, onRenewed: (access: Access) => Promise<void>) {
+    [this.aether, this.#topics] = [connectAether(access, onRenewed), topics];
+    void this.#run(this.#closing.signal);
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.aether.close();
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    let [closedAt, failures] = [performance.now(), 0];
+    while (!signal.aborted) {
+      try {
+        await this.#probe();
+        const onOpen = (): void => {
+          [this.isOpen, this.fault, failures] = [true, undefined, 0];
+          this.#wakeAll();
+        };
+        await this.aether.follow(onOpen, (entry) => this.#publish(entry), signal);
+      } catch (error) {
+        const isFinal = isRefused(error, "unauthenticated", "feature_level");
+        if (!signal.aborted && !this.isOpen && (isFinal || performance.now() - closedAt > outageMs)) this.#fail(error, isFinal);
+      }
+      if (this.isOpen) [this.isOpen, closedAt] = [false, performance.now()];
+      await pause(retryMs(failures++), signal);
+    }
+  }
+
+  /** A member without a leader opens a feed too, but answers no list. */
+  async #probe(): Promise<void> {
+    const { featureLevel = 0 } = (await ifFound(this.aether.cluster.level())) ?? {};
+    if (featureLevel < 6) throw new AetherError("feature_level", "the cluster is older than 0.6.0", "see: aether cluster upgrade --help");
+    await this.aether.tenants.list({ query: { limit: 1 } });
+  }
+
+  /** The first message stands for the whole outage: each new one would be written to every object. */
+  #fail(error: unknown, isFinal: boolean): void {
+    const reason = isFinal ? "CredentialsRefused" : "AetherUnreachable";
+    if (this.fault?.reason === reason) return;
+    this.fault = unknown(reason, error instanceof AetherError ? refusalText(error) : errorText(error));
+    log("warn", reason, { credentials: this.aether.access().name, message: this.fault.message });
+    this.#wakeAll();
+  }
+
+  #wakeAll(): void {
+    for (const namespace of this.namespaces) this.#topics.publish(topic.credentials(namespace));
+  }
+
+  #publish({ events }: Entry): void {
+    for (const { type, id } of events) {
+      this.#topics.publish(topic.thing(id));
+      this.#topics.publish(topic.noun(eventCatalog.get(type)?.noun ?? ""));
+    }
+  }
+}

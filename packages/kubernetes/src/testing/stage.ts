@@ -1,0 +1,156 @@
+/** A local Aether, a control plane of Kubernetes with the chart installed by Helm, and operators that run with the chart's account. */
+import { spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Operator } from "@aether/cli/internal/testing/operator";
+import { parseAccess } from "../aether/access.ts";
+import { connectAether, ifFound, type Aether } from "../aether/client.ts";
+import { nodeOptions } from "../base/node-options.ts";
+import { marksOf } from "../deployment/marks.ts";
+import { readyOf, type Status } from "../kinds/resources.ts";
+import type { Written } from "../kube/client.ts";
+import { secrets, type KubeObject, type Resource } from "../kube/objects.ts";
+import { builtProgram, KubeCluster, type KubeClusterOptions } from "./kube-cluster.ts";
+
+export const chart = join(import.meta.dirname, "../../chart");
+export const namespaces: Resource = { apiVersion: "v1", kind: "Namespace", plural: "namespaces" };
+export const patience = { timeout: 120_000, interval: 200 };
+
+const clusterFile = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n';
+
+/** A machine whose disk is blank: QEMU runs, and nothing boots, so it costs next to nothing. */
+export const idleMachine = { image: "blank", cpu: "100m", memory: "32Mi", stop: { grace: "0s" } };
+
+export interface RunningOperator {
+  readonly process: ChildProcess;
+  log(): string;
+  stop(signal?: NodeJS.Signals): Promise<void>;
+}
+
+// oxlint-disable-next-line typescript/no-explicit-any -- tests read what they please
+export type Read = KubeObject<any, Status & Record<string, any>>;
+
+export class Stage {
+  readonly kube = new KubeCluster();
+  readonly cli = new Operator("under-k8s", clusterFile);
+  /** As an operator of the whole cluster. */
+  aether!: Aether;
+  /** Of the chart's service account. */
+  kubeconfig = "";
+  readonly operators: RunningOperator[] = [];
+
+  /** The namespace `shop` has the credentials of the tenant shop, who has the artifact `blank`. `values` are the chart's. */
+  async start(values: readonly string[] = [], options: KubeClusterOptions = {}): Promise<void> {
+    this.cli.env["AETHER_VM_NETWORK"] = "isolated";
+    const disk = join(this.cli.folder, "blank.raw");
+    writeFileSync(disk, Buffer.alloc(2 ** 20));
+    const startAether = async (): Promise<void> => {
+      await this.run("cluster", "bootstrap", "--config", this.cli.file);
+      await this.run("tenant", "set", "shop");
+      await this.run("artifact", "upload", disk, "--name", "blank@shop");
+      this.aether = connectAether(parseAccess(await this.addPerson("root"), "root"));
+    };
+    const startKubernetes = async (): Promise<void> => {
+      await this.kube.start({ controllers: ["garbagecollector", "namespace"], ...options });
+      const words = ["install", "aether", chart, "--namespace=aether-system", "--create-namespace", ...values.map((each) => `--set=${each}`)];
+      const { code, stderr } = await this.kube.run("helm", words);
+      if (code !== 0) throw new Error(stderr);
+      this.kubeconfig = await this.kube.kubeconfigOf("aether-system", "aether-operator");
+    };
+    await Promise.all([startAether(), startKubernetes()]);
+    await this.addNamespace("shop", await this.addPerson("k8s", "--tenant", "shop"));
+  }
+
+  /** `aether WORDS`, which must succeed. */
+  async run(...words: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.cli.run(...words);
+    if (code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${code}:\n${stderr}`);
+    return stdout;
+  }
+
+  /** The access file. */
+  async addPerson(name: string, ...flags: readonly string[]): Promise<Buffer> {
+    const file = join(this.cli.folder, `${name}.pem`);
+    await this.run("operator", "add", name, "--file", file, ...flags);
+    return readFileSync(file);
+  }
+
+  accessOf(name: string): Buffer {
+    return readFileSync(join(this.cli.folder, `${name}.pem`));
+  }
+
+  async addNamespace(name: string, access?: Buffer): Promise<void> {
+    await this.kube.client.create(namespaces, { metadata: { name } });
+    if (access !== undefined) await this.setCredentials(name, access);
+  }
+
+  async setCredentials(namespace: string, access: Buffer): Promise<void> {
+    const [metadata, data] = [{ namespace, name: "aether-credentials" }, { "access.pem": access.toString("base64") }];
+    const { client } = this.kube;
+    await ((await client.get(secrets, metadata)) ? client.patch(secrets, metadata, { data }) : client.create(secrets, { metadata, data }));
+  }
+
+  startOperator(...flags: readonly string[]): RunningOperator {
+    const words = [...nodeOptions, builtProgram, "operator", `--kubeconfig=${this.kubeconfig}`, ...flags];
+    const child = spawn(process.execPath, words, { stdio: ["ignore", "ignore", "pipe"] });
+    let log = "";
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (log += text));
+    const stop = async (signal: NodeJS.Signals = "SIGTERM"): Promise<void> => {
+      if (child.exitCode === null && child.signalCode === null && child.kill(signal)) await once(child, "exit");
+    };
+    const running = { process: child, log: () => log, stop };
+    this.operators.push(running);
+    return running;
+  }
+
+  /** The lines in which Kubernetes has refused any operator something. */
+  get denials(): readonly string[] {
+    return this.operators.flatMap((each) => each.log().match(/^.* is forbidden: User .*$/gm) ?? []);
+  }
+
+  create(resource: Resource, name: string, object: Omit<Written, "metadata">, metadata: object = {}): Promise<Read> {
+    return this.kube.client.create<Read>(resource, { ...object, metadata: { namespace: "shop", name, ...metadata } });
+  }
+
+  /** `key` is NAME in the namespace shop, NAMESPACE/NAME, or /NAME for what has no namespace. */
+  get(resource: Resource, key: string): Promise<Read | undefined> {
+    return this.kube.client.get<Read>(resource, refOf(key));
+  }
+
+  patch(resource: Resource, key: string, patch: object, subresource?: "status"): Promise<Read> {
+    return this.kube.client.patch<Read>(resource, refOf(key), patch, subresource);
+  }
+
+  remove(resource: Resource, key: string): Promise<void> {
+    return this.kube.client.remove(resource, refOf(key));
+  }
+
+  /** "True Running: its message", "stale" while that is about an earlier generation, or "gone". */
+  async readiness(resource: Resource, key: string): Promise<string> {
+    const object = await this.get(resource, key);
+    if (object === undefined) return "gone";
+    const { status, reason, message, observedGeneration } = readyOf(object) ?? {};
+    return observedGeneration === object.metadata.generation ? `${status} ${reason}: ${message}` : "stale";
+  }
+
+  /** Of an object in a namespace of the tenant shop. */
+  workloadName(key: string): string {
+    return marksOf(refOf(key), { name: "k8s@shop", tenant: "shop" }).name;
+  }
+
+  workload(key: string) {
+    return ifFound(this.aether.workloads.get(this.workloadName(key)));
+  }
+
+  async dispose(): Promise<void> {
+    for (const operator of this.operators) await operator.stop("SIGKILL");
+    this.aether?.close();
+    await Promise.all([this.kube.dispose(), this.cli.dispose()]);
+  }
+}
+
+function refOf(key: string) {
+  const [name = "", namespace = "shop"] = key.split("/").toReversed();
+  return { namespace: namespace === "" ? undefined : namespace, name };
+}
