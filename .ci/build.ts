@@ -8,6 +8,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
 import { bundlePage as bundleConsole } from "../packages/cli/src/workloads/console/bundle.ts";
 import { writeStubs } from "../packages/compat/src/stubs.ts";
+import { definitionsYaml } from "../packages/kubernetes/src/kinds/definitions.ts";
 import { bundlePage } from "../packages/node/src/monitoring/dashboard-page/bundle.ts";
 import { clientDeclarations } from "./package/client-types.ts";
 import { listContents, packageFiles } from "./package/contents.ts";
@@ -134,6 +135,7 @@ replaceOld(
   at("packages/kubernetes/dist/THIRD-PARTY-NOTICES"),
   Buffer.from(thirdPartyNotices(intro, bundledPackages([kubernetes]).map(at))),
 );
+replaceOld(at("packages/kubernetes/chart/crds/aether.yaml"), Buffer.from(definitionsYaml()));
 // Hints name pages of the manual.
 rmSync(at("packages/cli/docs"), { recursive: true, force: true });
 cpSync(at("docs"), at("packages/cli/docs"), { recursive: true });

@@ -14,6 +14,8 @@ operator:
   namespace: ""
   # Serves AetherCluster and AetherMachine. The operator may then read any Secret of the served namespaces, for the bootstrap data.
   clusterApi: false
+  # The same right alone, for cloudInit.userDataSecretRef.
+  readSecrets: false
   resources:
     requests: { cpu: 50m, memory: 128Mi }
     limits: { memory: 512Mi }

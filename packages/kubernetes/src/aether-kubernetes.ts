@@ -7,6 +7,7 @@ type Main = (words: readonly string[], stop: AbortSignal) => Promise<number>;
 
 const commands: Readonly<Record<string, { readonly about: string; readonly load: () => Promise<{ readonly main: Main }> }>> = {
   csi: { about: "the CSI driver, for disks of virtual machines", load: () => import("./csi/main.ts") },
+  operator: { about: "keeps Aether as the objects of Kubernetes say", load: () => import("./operator/main.ts") },
 };
 
 const usage = `usage: aether-kubernetes COMMAND [FLAGS]

@@ -10,7 +10,10 @@ import { Interruption, ready, refusalText, stalled, unknown, working, type Outco
 import { topic } from "../reconcile/topics.ts";
 import type { MachineWork, Observation } from "./machine-work.ts";
 
-export async function observeBareMetal({ pass, prepare }: MachineWork, wanted: NonNullable<MachineSpec["bareMetal"]>): Promise<Observation> {
+export async function observeBareMetal(
+  { pass, prepare }: MachineWork,
+  wanted: NonNullable<MachineSpec["bareMetal"]>,
+): Promise<Observation> {
   const [aether, { metadata, spec }] = [connect(pass), pass.object];
   const { name, userData } = marksOf(metadata, aether.access());
   let machine = await ifFound(aether.machineClaims.get(name));
@@ -20,12 +23,19 @@ export async function observeBareMetal({ pass, prepare }: MachineWork, wanted: N
     const { secretName, domain } = await prepare();
     const base64 = await readUserData(pass.context.kube, metadata.namespace, { name: secretName });
     if (!(await hasUserData(aether, userData))) await aether.secrets.set(userData, { body: { base64 } });
-    await aether.machineClaims.claim(name, { body: { class: wanted.class, labels: { ...wanted.labels, ...domain?.labels }, userData } });
+    await aether.machineClaims.claim(name, {
+      body: { class: wanted.class, labels: { ...wanted.labels, ...domain?.labels }, userData },
+    });
     machine = await aether.machineClaims.get(name);
   }
   const node = machine.node ?? machine.name;
   const ip = machine.address === null ? [] : [{ type: "InternalIP", address: machine.address } as const];
-  return { outcome: describe(machine), providerID: metalProviderId(node), node, addresses: [{ type: "Hostname", address: node }, ...ip] };
+  return {
+    outcome: describe(machine),
+    providerID: metalProviderId(node),
+    node,
+    addresses: [{ type: "Hostname", address: node }, ...ip],
+  };
 }
 
 /** The finalizer stays until the disks are wiped. */
@@ -36,7 +46,8 @@ export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outco
   const { name, userData } = marksOf(pass.object.metadata, aether.access());
   const refusal = await ifFound(aether.machineClaims.end(name)).then(
     () => undefined,
-    (error: unknown) => (isRefused(error, "illegal_transition", "conflict") ? refusalText(error) : Promise.reject(error as Error)),
+    (error: unknown) =>
+      isRefused(error, "illegal_transition", "conflict") ? refusalText(error) : Promise.reject(error as Error),
   );
   const machine = await ifFound(aether.machineClaims.get(name));
   if (machine !== undefined) return working("Deleting", refusal ?? waitText(machine), { again: 30_000 });
@@ -47,7 +58,9 @@ export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outco
 function connect(pass: Pass<AetherMachine>): Aether {
   const aether = pass.connect();
   if (aether.access().tenant !== undefined)
-    throw new Interruption(stalled("Refused", "a tenant cannot claim machines; give the namespace the credentials of an operator of the cluster"));
+    throw new Interruption(
+      stalled("Refused", "a tenant cannot claim machines; give the namespace the credentials of an operator of the cluster"),
+    );
   for (const noun of ["machine", "agent"]) pass.watch(topic.noun(noun));
   return aether;
 }

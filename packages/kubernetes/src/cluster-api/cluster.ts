@@ -22,7 +22,9 @@ export async function reconcileCluster(pass: Pass<AetherCluster>, owners: Inform
   if (!endpoints.some((endpoint) => (endpoint?.host ?? "") !== "" && (endpoint?.port ?? 0) > 0))
     return working("WaitingForEndpoint", "set spec.controlPlaneEndpoint, with host and port, here or in the Cluster");
   // A control plane puts its next machine where it has the fewest, which would be the very domain that has failed.
-  const failureDomains = domains.slice(0, domainsMax).map(({ name, labels, available }) => ({ name, controlPlane: available, attributes: labels }));
+  const failureDomains = domains
+    .slice(0, domainsMax)
+    .map(({ name, labels, available }) => ({ name, controlPlane: available, attributes: labels }));
   const status = { initialization: { provisioned: true }, failureDomains: domains.length === 0 ? undefined : failureDomains };
   return ready("Provisioned", "", { status, again: refreshMs });
 }

@@ -8,7 +8,10 @@ import { Interruption, working } from "../reconcile/outcome.ts";
 
 const labelsBy = { Chassis: "chassis", Slot: "slot", Label: "label" } as const;
 
-export async function listDomains(aether: Aether, { by = "Chassis", pool, machineClass }: FailureDomainChoice): Promise<readonly FailureDomain[]> {
+export async function listDomains(
+  aether: Aether,
+  { by = "Chassis", pool, machineClass }: FailureDomainChoice,
+): Promise<readonly FailureDomain[]> {
   if (by === "None") return [];
   return (await aether.failureDomains.list({ query: { by: labelsBy[by], pool, class: machineClass } })).domains;
 }
@@ -23,7 +26,11 @@ export class DomainChooser {
     this.#machines = machines;
   }
 
-  choose(own: AetherMachine, { spec: { failureDomain = "" } }: Machine, domains: readonly FailureDomain[]): FailureDomain | undefined {
+  choose(
+    own: AetherMachine,
+    { spec: { failureDomain = "" } }: Machine,
+    domains: readonly FailureDomain[],
+  ): FailureDomain | undefined {
     if (failureDomain !== "") return domains.find(({ name }) => name === failureDomain) ?? refuse(failureDomain, domains);
     const [counts, unplaced] = [new Map<string, number>(), new Set<string>()];
     for (const other of this.#machines.all()) {
@@ -34,14 +41,21 @@ export class DomainChooser {
         counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     for (const uid of this.#chosen.keys()) if (!unplaced.has(uid)) this.#chosen.delete(uid);
-    const [least] = domains.filter(({ available }) => available).toSorted((a, b) => (counts.get(a.name) ?? 0) - (counts.get(b.name) ?? 0));
+    const [least] = domains
+      .filter(({ available }) => available)
+      .toSorted((a, b) => (counts.get(a.name) ?? 0) - (counts.get(b.name) ?? 0));
     if (least !== undefined) this.#chosen.set(own.metadata.uid, least.name);
     return least;
   }
 }
 
 const groupOf = ({ metadata: { namespace, labels = {} } }: AetherMachine): string =>
-  [namespace, labels[clusterNameLabel], labels["cluster.x-k8s.io/deployment-name"], labels["cluster.x-k8s.io/control-plane"] === undefined].join();
+  [
+    namespace,
+    labels[clusterNameLabel],
+    labels["cluster.x-k8s.io/deployment-name"],
+    labels["cluster.x-k8s.io/control-plane"] === undefined,
+  ].join();
 
 function refuse(name: string, domains: readonly FailureDomain[]): never {
   const known = domains.map((each) => each.name).slice(0, 20);

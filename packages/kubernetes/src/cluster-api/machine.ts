@@ -43,14 +43,16 @@ export async function reconcileMachine(pass: Pass<AetherMachine>, provider: Prov
   if (cluster === undefined) return working("WaitingForCluster", `there is no Cluster ${machine.spec.clusterName}`);
   const readDomains = () => {
     const { kind, name } = cluster.spec.infrastructureRef ?? {};
-    const { by } = pass.read(provider.aetherClusters, kind === aetherClusters.kind ? name : undefined)?.spec?.failureDomains ?? {};
+    const { by } =
+      pass.read(provider.aetherClusters, kind === aetherClusters.kind ? name : undefined)?.spec?.failureDomains ?? {};
     return listDomains(pass.connect(), { by, pool: spec.virtualMachine?.pool, machineClass: spec.bareMetal?.class });
   };
   const prepare: MachineWork["prepare"] = async () => {
     const secretName = machine.spec.bootstrap.dataSecretName;
     if (cluster.status?.initialization?.infrastructureProvisioned !== true)
       throw new Interruption(working("WaitingForClusterInfrastructure", "the Cluster's infrastructure is not provisioned yet"));
-    if (secretName === undefined) throw new Interruption(working("WaitingForBootstrapData", "the Machine has no bootstrap data yet"));
+    if (secretName === undefined)
+      throw new Interruption(working("WaitingForBootstrapData", "the Machine has no bootstrap data yet"));
     const domains = await readDomains();
     await pass.addFinalizer();
     return { secretName, domain: provider.chooser.choose(pass.object, machine, domains) };
@@ -60,7 +62,8 @@ export async function reconcileMachine(pass: Pass<AetherMachine>, provider: Prov
   const { outcome, providerID, node, addresses } = await (spec.bareMetal === undefined
     ? observeVirtualMachine(work, provider.deployments)
     : observeBareMetal(work, spec.bareMetal));
-  if (spec.providerID === undefined && providerID !== undefined && outcome.state === "ready") await pass.patch({ spec: { providerID } });
+  if (spec.providerID === undefined && providerID !== undefined && outcome.state === "ready")
+    await pass.patch({ spec: { providerID } });
   const isElsewhere = node !== undefined && node !== status?.node;
   const place = isElsewhere && { node, failureDomain: (await readDomains()).find(({ nodes }) => nodes.includes(node))?.name };
   // The spec is what a move keeps, so the status follows from it.

@@ -23,14 +23,22 @@ export async function observeVirtualMachine(work: MachineWork, deployments: Info
   const isTried = instance !== undefined || readyOf(deployment)?.reason === "Unschedulable";
   if ((machine.spec.failureDomain ?? "") === "" && added.length > 0 && isTried) {
     const labels = Object.fromEntries(added.map((key) => [key, null]));
-    await kube.patch(virtualDeployments, metadata, { metadata: { uid: deployment.metadata.uid }, spec: { constraints: { labels } } });
+    await kube.patch(virtualDeployments, metadata, {
+      metadata: { uid: deployment.metadata.uid },
+      spec: { constraints: { labels } },
+    });
   }
   const outcome = mirror(deployment);
-  return instance === undefined ? { outcome } : { outcome, providerID: instance.providerID, node: instance.node, addresses: instance.addresses };
+  return instance === undefined
+    ? { outcome }
+    : { outcome, providerID: instance.providerID, node: instance.node, addresses: instance.addresses };
 }
 
 /** It is read from the server, because the informer may lack one that was just made. */
-export async function deleteVirtualMachine(pass: Pass<AetherMachine>, deployments: Informer<VirtualDeployment>): Promise<Outcome | undefined> {
+export async function deleteVirtualMachine(
+  pass: Pass<AetherMachine>,
+  deployments: Informer<VirtualDeployment>,
+): Promise<Outcome | undefined> {
   const [{ kube }, { metadata }] = [pass.context, pass.object];
   pass.read(deployments, metadata.name);
   const deployment = await kube.get<VirtualDeployment>(virtualDeployments, metadata);
@@ -40,7 +48,8 @@ export async function deleteVirtualMachine(pass: Pass<AetherMachine>, deployment
   return working("Deleting", status === "True" ? "its virtual machine is being stopped" : message, { again: 5_000 });
 }
 
-const isOwn = ({ metadata }: AetherMachine, deployment: VirtualDeployment): boolean => findOwner(deployment, aetherMachines)?.uid === metadata.uid;
+const isOwn = ({ metadata }: AetherMachine, deployment: VirtualDeployment): boolean =>
+  findOwner(deployment, aetherMachines)?.uid === metadata.uid;
 
 async function create({ pass, machine, prepare }: MachineWork): Promise<Outcome> {
   const { secretName, domain } = await prepare();

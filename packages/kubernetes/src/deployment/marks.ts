@@ -18,7 +18,12 @@ export interface Marks {
 }
 
 /** Of a workload: its object, who has applied it, and digests of the applied spec and of the artifacts' names in it. */
-export const labelKeys = { object: "kubernetes/object", by: "kubernetes/by", spec: "kubernetes/spec", sources: "kubernetes/sources" };
+export const labelKeys = {
+  object: "kubernetes/object",
+  by: "kubernetes/by",
+  spec: "kubernetes/spec",
+  sources: "kubernetes/sources",
+};
 
 export const digestOf = (text: string): string => hash("sha256", text).slice(0, 10);
 

@@ -26,14 +26,20 @@ interface Work {
   readonly parent: Parent | undefined;
 }
 
-export async function reconcileDeployment(pass: Pass<VirtualDeployment>, parent: Parent | undefined): Promise<Outcome | undefined> {
+export async function reconcileDeployment(
+  pass: Pass<VirtualDeployment>,
+  parent: Parent | undefined,
+): Promise<Outcome | undefined> {
   if (parent?.isPaused === true || hasPauseAnnotation(pass.object)) return paused;
   const aether = pass.connect();
   const marks = marksOf(pass.object.metadata, aether.access());
   const { workload: known = marks.name } = pass.object.status ?? {};
   // Going on would make a second machine, or take the first for deleted.
   if (known !== marks.name)
-    return stalled("CredentialsChanged", `its workload ${known} is of another tenant than the namespace's credentials; put those of that tenant back`);
+    return stalled(
+      "CredentialsChanged",
+      `its workload ${known} is of another tenant than the namespace's credentials; put those of that tenant back`,
+    );
   pass.watch(topic.thing(marks.name));
   const work = { pass, aether, marks, parent };
   return pass.isDeleted ? remove(work) : converge(work);
@@ -46,7 +52,8 @@ async function converge(work: Work): Promise<Outcome | undefined> {
   const workload = await ifFound(aether.workloads.get(marks.name));
   if (workload !== undefined && !isOwn(work, workload)) {
     const whose = workload.owner === undefined ? "was made by somebody else" : `belongs to the owner ${workload.owner}`;
-    const next = workload.owner === undefined ? "remove that" : `to hand it over: aether fleet owner remove workload/${marks.name}`;
+    const next =
+      workload.owner === undefined ? "remove that" : `to hand it over: aether fleet owner remove workload/${marks.name}`;
     return stalled("Conflict", `workload ${marks.name} ${whose}; ${next}`, { again: "retry" });
   }
   const isStopWanted = spec.desiredState === "Stopped";
@@ -71,7 +78,9 @@ async function converge(work: Work): Promise<Outcome | undefined> {
  */
 function isOwn({ pass, marks, parent }: Work, { owner, spec }: WorkloadShown): boolean {
   if (owner === undefined) return spec.labels[labelKeys.object] === marks.labels[labelKeys.object];
-  return marks.isOwner(owner) || (marks.isNamesake(owner) && (pass.object.status?.owner === owner || parent?.isProvisioned === true));
+  return (
+    marks.isOwner(owner) || (marks.isNamesake(owner) && (pass.object.status?.owner === owner || parent?.isProvisioned === true))
+  );
 }
 
 async function apply(work: Work, workload: WorkloadShown | undefined): Promise<undefined> {
@@ -81,7 +90,8 @@ async function apply(work: Work, workload: WorkloadShown | undefined): Promise<u
   const objects = [{ kind: "workload", name: marks.name, spec: await buildSpec(aether, spec, marks, before) }];
   const ref = spec.cloudInit?.userDataSecretRef;
   // A machine that has run does not need it again, and Cluster API may have deleted it.
-  const base64 = ref && work.parent?.isProvisioned !== true ? await readUserData(pass.context.kube, metadata.namespace, ref) : undefined;
+  const base64 =
+    ref && work.parent?.isProvisioned !== true ? await readUserData(pass.context.kube, metadata.namespace, ref) : undefined;
   const isTaken = workload?.owner !== undefined && !marks.isOwner(workload.owner);
   const commit = await plan(aether, { objects, owner: marks.owner, ...(isTaken && { takeOver: true }) });
   if (base64 !== undefined) await aether.secrets.set(marks.userData, { body: { base64 } });
@@ -116,7 +126,9 @@ async function remove(work: Work): Promise<Outcome | undefined> {
     if (!isOwn(work, workload)) return leave("it is not this object's");
     if (await isOrphaned(pass)) return leave("its AetherMachine has gone without being deleted");
     if (workload.owner !== undefined) {
-      await (await plan(aether, { objects: [], owner: workload.owner.replace(/@.*/, ""), prune: true }))();
+      await (
+        await plan(aether, { objects: [], owner: workload.owner.replace(/@.*/, ""), prune: true })
+      )();
       return again(work);
     }
     if (workload.state === "stopping") {

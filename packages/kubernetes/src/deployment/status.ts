@@ -14,7 +14,8 @@ export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean)
   const details = [count, ...instanceMessages(instances)].join("; ");
   if (state === "running") return ready("Running", count, more);
   if (state === "stopped" && isStopWanted) return ready("Stopped", "it is stopped, as its spec says", more);
-  if (state === "stopped") return working("Stopped", `it is stopped; set desiredState: Running, or: aether workload start ${name}`, more);
+  if (state === "stopped")
+    return working("Stopped", `it is stopped; set desiredState: Running, or: aether workload start ${name}`, more);
   if (waiting !== null) return working("Unschedulable", waiting.reasons.map(({ text }) => text).join("; "), more);
   if (state === "starting" || state === "stopping") return working(state === "starting" ? "Starting" : "Stopping", details, more);
   const isOnlyLost = instances.every((each) => each.ready || each.state === "unknown") && state === "degraded";
@@ -38,7 +39,10 @@ export const showWorkload = ({ name, owner, state, ready: readyReplicas, instanc
     .toSorted((a, b) => slotOf(a) - slotOf(b) || Number(b.ready) - Number(a.ready))
     .slice(0, listedMax)
     .map(showInstance),
-  volumes: volumes.map(({ id }) => id).toSorted().slice(0, listedMax),
+  volumes: volumes
+    .map(({ id }) => id)
+    .toSorted()
+    .slice(0, listedMax),
 });
 
 const slotOf = ({ name, workload }: InstanceShown): number => Number(name.slice(workload.length + 1));

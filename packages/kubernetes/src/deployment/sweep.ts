@@ -15,7 +15,9 @@ export async function sweepWorkloads(context: Context, deployments: Controller<V
   const reported = new WeakMap<Session, ReadonlySet<string>>();
   for (await pause(everyMs, context.signal); !context.signal.aborted; await pause(everyMs, context.signal)) {
     const open = [...context.credentials.sessions.values()].filter(({ isOpen }) => isOpen);
-    const sweeps = open.map(async (session) => reported.set(session, await sweep(context, deployments, session, reported.get(session))));
+    const sweeps = open.map(async (session) =>
+      reported.set(session, await sweep(context, deployments, session, reported.get(session))),
+    );
     for (const result of await Promise.allSettled(sweeps))
       if (result.status === "rejected") log("warn", "sweep-failed", { error: errorText(result.reason) });
   }

@@ -6,7 +6,11 @@ import { hasStatus, type KubeClient } from "../kube/client.ts";
 import { secrets, type Secret } from "../kube/objects.ts";
 import { Interruption, stalled, working } from "../reconcile/outcome.ts";
 
-export async function readUserData(kube: KubeClient, namespace: string | undefined, { name, key = "value" }: SecretKeyRef): Promise<string> {
+export async function readUserData(
+  kube: KubeClient,
+  namespace: string | undefined,
+  { name, key = "value" }: SecretKeyRef,
+): Promise<string> {
   const refuse = (message: string): never => {
     throw new Interruption(stalled("UserDataInvalid", message, { again: "retry" }));
   };
@@ -17,7 +21,8 @@ export async function readUserData(kube: KubeClient, namespace: string | undefin
   if (secret === undefined) throw new Interruption(working("UserDataMissing", `there is no Secret ${name}`, { again: "retry" }));
   const { [key]: base64 = "", format = "" } = secret.data ?? {};
   const bytes = Buffer.byteLength(base64, "base64");
-  if (Buffer.from(format, "base64").toString() === "ignition") refuse(`the Secret ${name} is for Ignition; use the format cloud-config`);
+  if (Buffer.from(format, "base64").toString() === "ignition")
+    refuse(`the Secret ${name} is for Ignition; use the format cloud-config`);
   if (bytes === 0) refuse(`the Secret ${name} has nothing under the key ${key}`);
   if (bytes > secretBytesMax) refuse(`the Secret ${name} has ${bytes} bytes of user data, and Aether takes ${secretBytesMax}`);
   return base64;

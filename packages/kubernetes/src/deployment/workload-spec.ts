@@ -12,10 +12,16 @@ import { Interruption, stalled } from "../reconcile/outcome.ts";
 import { digestOf, labelKeys, type Marks } from "./marks.ts";
 
 /** Of all that goes into the workload. While the workload bears it nothing is applied, so no new release of the operator restarts a machine. */
-export const specDigest = ({ desiredState: _state, deletionPolicy: _policy, ...spec }: DeploymentSpec): string => digestOf(canonicalJson(spec));
+export const specDigest = ({ desiredState: _state, deletionPolicy: _policy, ...spec }: DeploymentSpec): string =>
+  digestOf(canonicalJson(spec));
 
 /** `before`: the workload's present spec. Throws an {@link Interruption} for a spec with faults. */
-export async function buildSpec(aether: Aether, spec: DeploymentSpec, marks: Marks, before: WorkloadSpec | undefined): Promise<WorkloadSpec> {
+export async function buildSpec(
+  aether: Aether,
+  spec: DeploymentSpec,
+  marks: Marks,
+  before: WorkloadSpec | undefined,
+): Promise<WorkloadSpec> {
   const { file, sources } = parseSpec(spec, marks);
   const named = digestOf(canonicalJson(sources));
   const pin = async ({ key, text }: (typeof sources)[number]) => {
@@ -23,7 +29,8 @@ export async function buildSpec(aether: Aether, spec: DeploymentSpec, marks: Mar
     return [key, { digest, name }] as const;
   };
   // A name keeps its content while the spec keeps its names: scaling must not restart machines on an image that was uploaded since.
-  const pinned = before?.labels[labelKeys.sources] === named ? pinnedIn(before) : Object.fromEntries(await Promise.all(sources.map(pin)));
+  const pinned =
+    before?.labels[labelKeys.sources] === named ? pinnedIn(before) : Object.fromEntries(await Promise.all(sources.map(pin)));
   const labels = { ...file.labels, ...marks.labels, [labelKeys.spec]: specDigest(spec), [labelKeys.sources]: named };
   const { tenant } = aether.access();
   return { ...toSpec(file, pinned as Pinned), labels, ...(tenant !== undefined && { tenant }) };
@@ -43,27 +50,35 @@ const nothingAround = { env: {}, isFile: () => false, readText: () => ({ cause: 
 export function parseSpec(spec: DeploymentSpec, { name, userData }: Pick<Marks, "name" | "userData">): ParsedWorkload {
   const { desiredState: _state, deletionPolicy: _policy, cloudInit, ...keys } = spec;
   const { userDataSecretRef: ref, ...seed } = cloudInit ?? {};
-  if (ref !== undefined && seed.userData !== undefined) throw invalid(["spec.cloudInit: give userData or userDataSecretRef, not both"]);
+  if (ref !== undefined && seed.userData !== undefined)
+    throw invalid(["spec.cloudInit: give userData or userDataSecretRef, not both"]);
   // cloud-init acts on user data only at the first boot, so a restart for a new value would be in vain.
   const fromSecret = ref && { onSecretChange: "none", ...keys, cloudInit: { ...seed, userData: `\${secrets:${userData}}` } };
   const tree = withFileKeys({ ...keys, ...(cloudInit && { cloudInit }), ...fromSecret, kind: "vm" });
   const { workload, faults } = readWorkloadTree(tree, nothingAround, name);
   const paths = workload.sources.filter(({ from }) => from !== "artifact");
   if (paths.length > 0)
-    throw invalid(paths.map(({ key, text }) => `spec.${key}: ${text} is no name of an artifact; see: aether artifact upload --help`));
+    throw invalid(
+      paths.map(({ key, text }) => `spec.${key}: ${text} is no name of an artifact; see: aether artifact upload --help`),
+    );
   if (faults.length > 0) throw invalid(faults.map(({ path, message, hint }) => `${formatPath(path)}: ${message}; ${hint}`));
   return workload;
 }
 
-const invalid = (faults: readonly string[]): Interruption => new Interruption(stalled("InvalidSpec", faults.slice(0, 5).join(". ")));
+const invalid = (faults: readonly string[]): Interruption =>
+  new Interruption(stalled("InvalidSpec", faults.slice(0, 5).join(". ")));
 
 const formatPath = (path: readonly (string | number)[]): string =>
   `spec${path.map((part) => (typeof part === "number" ? `[${part}]` : `.${camelCase(part)}`)).join("")}`;
 
 /** Only the top and the sections have keys of ours. Those of `environment` or `labels` are the user's, and stay as they are. */
 function withFileKeys(table: object, isTop = true): Record<string, unknown> {
-  const ofSection = (value: unknown): unknown => (Array.isArray(value) ? value.map(ofSection) : isRecord(value) ? withFileKeys(value, false) : value);
+  const ofSection = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(ofSection) : isRecord(value) ? withFileKeys(value, false) : value;
   return Object.fromEntries(
-    Object.entries(table).map(([key, value]) => [snakeCase(key), isTop && sectionsByName.has(snakeCase(key)) ? ofSection(value) : value]),
+    Object.entries(table).map(([key, value]) => [
+      snakeCase(key),
+      isTop && sectionsByName.has(snakeCase(key)) ? ofSection(value) : value,
+    ]),
   );
 }

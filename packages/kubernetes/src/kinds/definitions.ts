@@ -1,9 +1,23 @@
 /** The CustomResourceDefinitions. The build writes them into the chart. */
 import { sections } from "@aether/core/internal/workloads/file/schema";
 import { VolumeStorage } from "@aether/core/internal/workloads/spec/spec";
+import { stringify } from "yaml";
 import type { Resource } from "../kube/objects.ts";
 import * as resources from "./resources.ts";
-import { fromSchema, keyedBy, listOf, propertiesOf, rule, table, text, textMap, truth, whole, type Json, type Properties } from "./schema.ts";
+import {
+  fromSchema,
+  keyedBy,
+  listOf,
+  propertiesOf,
+  rule,
+  table,
+  text,
+  textMap,
+  truth,
+  whole,
+  type Json,
+  type Properties,
+} from "./schema.ts";
 import { machineProperties } from "./virtual-deployment.ts";
 
 interface Definition {
@@ -187,7 +201,12 @@ const machineSpec = (more: Properties, each: Json): Json =>
 /** A template may change, so the topology controller's dry runs pass. Cluster API replaces machines only for another template. */
 const templateOf = (spec: Json): Json =>
   table(
-    { template: table({ metadata: table({ labels: textMap("Labels."), annotations: textMap("Annotations.") }), spec }, { required: ["spec"] }) },
+    {
+      template: table(
+        { metadata: table({ labels: textMap("Labels."), annotations: textMap("Annotations.") }), spec },
+        { required: ["spec"] },
+      ),
+    },
     { required: ["template"] },
   );
 
@@ -213,7 +232,10 @@ const immutable = rule("self == oldSelf", "it cannot change: roll out a new temp
 
 const machine: Definition = {
   about: "The virtual or bare-metal machine of a Machine of Cluster API.",
-  spec: machineSpec({ providerID: text("Set by the operator. It is the Node's.", { minLength: 1, maxLength: 512, ...immutable }) }, immutable),
+  spec: machineSpec(
+    { providerID: text("Set by the operator. It is the Node's.", { minLength: 1, maxLength: 512, ...immutable }) },
+    immutable,
+  ),
   status: {
     initialization,
     addresses,
@@ -232,16 +254,24 @@ const machineTemplate: Definition = {
   },
 };
 
-export const customResourceDefinitions: readonly Json[] = [
+const customResourceDefinitions: readonly Json[] = [
   define(resources.virtualDeployments, virtualDeployment),
   define(resources.volumeMigrations, volumeMigration),
   define(resources.clusterStatuses, clusterStatus),
   define(resources.nodeStatuses, nodeStatus),
   define(resources.aetherClusters, cluster),
-  define(resources.aetherClusterTemplates, { about: "What a ClusterClass makes AetherClusters from.", spec: templateOf(clusterSpec) }),
+  define(resources.aetherClusterTemplates, {
+    about: "What a ClusterClass makes AetherClusters from.",
+    spec: templateOf(clusterSpec),
+  }),
   define(resources.aetherMachines, machine),
   define(resources.aetherMachineTemplates, machineTemplate),
 ];
+
+export const definitionsYaml = (): string =>
+  customResourceDefinitions
+    .map((each) => `---\n${stringify(each, { aliasDuplicateObjects: false, lineWidth: 0, version: "1.1" })}`)
+    .join("");
 
 function define(resource: Resource, { about, shortName, isGlobal, spec, status, columns, subresources }: Definition): Json {
   const { apiVersion, kind, plural } = resource;
@@ -253,7 +283,8 @@ function define(resource: Resource, { about, shortName, isGlobal, spec, status, 
     ...((isProvider || resource === resources.virtualDeployments) && { "clusterctl.cluster.x-k8s.io": "" }),
   };
   // Helm and Flux take an object without a status for ready, and one whose status is about another generation for in progress.
-  const statusSchema = status && (columns ? table({ ...conditions, ...status }, { default: { observedGeneration: -1 } }) : table(status));
+  const statusSchema =
+    status && (columns ? table({ ...conditions, ...status }, { default: { observedGeneration: -1 } }) : table(status));
   const properties = {
     apiVersion: { type: "string" },
     kind: { type: "string" },
@@ -270,7 +301,13 @@ function define(resource: Resource, { about, shortName, isGlobal, spec, status, 
     ...(status && { subresources: { status: {}, ...subresources } }),
     ...(columns && { additionalPrinterColumns: printerColumns(columns) }),
   };
-  const names = { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase(), ...(shortName && { shortNames: [shortName] }) };
+  const names = {
+    kind,
+    listKind: `${kind}List`,
+    plural,
+    singular: kind.toLowerCase(),
+    ...(shortName && { shortNames: [shortName] }),
+  };
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
@@ -288,7 +325,12 @@ function printerColumns(own: Readonly<Record<string, string>>): readonly Json[] 
   const ready = '.status.conditions[?(@.type=="Ready")]';
   const all = { Ready: `${ready}.status`, Reason: `${ready}.reason`, ...own, "Message+": `${ready}.message` };
   return [
-    ...Object.entries(all).map(([name, jsonPath]) => ({ name: name.replace("+", ""), type: "string", jsonPath, ...(name.endsWith("+") && { priority: 1 }) })),
+    ...Object.entries(all).map(([name, jsonPath]) => ({
+      name: name.replace("+", ""),
+      type: "string",
+      jsonPath,
+      ...(name.endsWith("+") && { priority: 1 }),
+    })),
     { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
   ];
 }

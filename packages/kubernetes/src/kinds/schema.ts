@@ -11,7 +11,9 @@ export const truth = (description: string): Json => ({ type: "boolean", descript
 export const listOf = (items: Json, more: Json = {}): Json => ({ type: "array", items, ...more });
 export const textMap = (description: string): Json => ({ type: "object", description, additionalProperties: { type: "string" } });
 export const table = (properties: Properties, more: Json = {}): Json => ({ type: "object", properties, ...more });
-export const rule = (expression: string, message: string): Json => ({ "x-kubernetes-validations": [{ rule: expression, message }] });
+export const rule = (expression: string, message: string): Json => ({
+  "x-kubernetes-validations": [{ rule: expression, message }],
+});
 export const keyedBy = (key: string): Json => ({ "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": [key] });
 
 export const camelCase = (name: string): string => name.replaceAll(/_([a-z])/g, (_all, letter: string) => letter.toUpperCase());
@@ -19,7 +21,9 @@ export const snakeCase = (name: string): string => name.replaceAll(/[A-Z]/g, (le
 
 /** Of keys of a workload file. */
 export const propertiesOf = (keys: Keys): Properties =>
-  Object.fromEntries(Object.entries(keys).map(([name, key]) => [camelCase(name), { ...fromKey(key), description: describe(key) }]));
+  Object.fromEntries(
+    Object.entries(keys).map(([name, key]) => [camelCase(name), { ...fromKey(key), description: describe(key) }]),
+  );
 
 export const fromSchema = (schema: Schema.Top): Json => structural(Schema.toJsonSchemaDocument(Schema.toEncoded(schema)).schema);
 
@@ -44,7 +48,8 @@ function structural(json: Json): Json {
   const { anyOf, items, additionalProperties, type = "string" } = json as Readonly<Record<string, Json | undefined>>;
   if (Array.isArray(anyOf)) {
     const [first = {}] = anyOf as readonly Json[];
-    if (first["type"] === "number") return { anyOf: [{ type: "integer" }, { type: "string" }], "x-kubernetes-int-or-string": true };
+    if (first["type"] === "number")
+      return { anyOf: [{ type: "integer" }, { type: "string" }], "x-kubernetes-int-or-string": true };
     return first["type"] === "string" ? { type: "string" } : structural(first);
   }
   return {

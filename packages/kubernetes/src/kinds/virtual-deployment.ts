@@ -61,7 +61,9 @@ export function machineProperties(changes: Readonly<Record<string, object | unde
       const name = path.slice(prefix.length);
       return path.startsWith(prefix) && !name.includes(".") ? [[name, value] as const] : [];
     });
-    return Object.fromEntries(Object.entries({ ...properties, ...Object.fromEntries(own) }).filter(([, value]) => value)) as Properties;
+    return Object.fromEntries(
+      Object.entries({ ...properties, ...Object.fromEntries(own) }).filter(([, value]) => value),
+    ) as Properties;
   };
   const sections = [...sectionsByName].flatMap(([name, { doc, keys, entriesMax }]) => {
     if (foreignKeys.has(name)) return [];

@@ -7,7 +7,15 @@ import { findParent, reconcileMachine, type Provider } from "../cluster-api/mach
 import { reconcileTemplate } from "../cluster-api/template.ts";
 import { reconcileDeployment } from "../deployment/reconcile.ts";
 import { sweepWorkloads } from "../deployment/sweep.ts";
-import { clusters, machines, watchFilterLabel, type AetherCluster, type AetherMachine, type Cluster, type Machine } from "../kinds/provider.ts";
+import {
+  clusters,
+  machines,
+  watchFilterLabel,
+  type AetherCluster,
+  type AetherMachine,
+  type Cluster,
+  type Machine,
+} from "../kinds/provider.ts";
 import * as kinds from "../kinds/resources.ts";
 import type { VirtualDeployment } from "../kinds/virtual-deployment.ts";
 import type { KubeClient } from "../kube/client.ts";
@@ -29,7 +37,11 @@ export interface Settings {
 /** Passes of one kind at a time. They mostly wait for one of the two servers. */
 const workers = 16;
 
-export async function runControllers(kube: KubeClient, { namespace, watchFilter, isProvider }: Settings, signal: AbortSignal): Promise<void> {
+export async function runControllers(
+  kube: KubeClient,
+  { namespace, watchFilter, isProvider }: Settings,
+  signal: AbortSignal,
+): Promise<void> {
   const stopped = signal.aborted ? Promise.resolve() : once(signal, "abort");
   const [topics, recorder] = [new Topics(), new Recorder(kube, signal)];
   const selection = { namespace, ...(watchFilter !== undefined && { labelSelector: `${watchFilterLabel}=${watchFilter}` }) };
@@ -45,10 +57,19 @@ export async function runControllers(kube: KubeClient, { namespace, watchFilter,
   const capi = isProvider ? startProvider(context, deployments.informer) : undefined;
   // These objects are in no namespace and have no labels, so only an operator of everything keeps them.
   const mirror = (namespace ?? watchFilter) === undefined ? mirrorCluster(context, kube.config.namespace) : undefined;
-  const users: readonly Pick<Informer, "all">[] = [deployments.informer, migrations.informer, ...(capi ? [capi.provider.aetherMachines] : [])];
+  const users: readonly Pick<Informer, "all">[] = [
+    deployments.informer,
+    migrations.informer,
+    ...(capi ? [capi.provider.aetherMachines] : []),
+  ];
 
   const controllers = [deployments, migrations, ...(capi?.controllers ?? []), ...(mirror?.controllers ?? [])];
-  const informers = [credentials.informer, ...controllers.map(({ informer }) => informer), capi?.provider.clusters, capi?.provider.machines];
+  const informers = [
+    credentials.informer,
+    ...controllers.map(({ informer }) => informer),
+    capi?.provider.clusters,
+    capi?.provider.machines,
+  ];
   const queues = [credentials.protection, ...controllers.map(({ queue }) => queue), ...(mirror ? [mirror.queue] : [])];
   // With half a list, an owner would seem to be missing.
   await Promise.race([Promise.all(informers.map(async (informer) => informer?.synced)), stopped]);
@@ -68,8 +89,18 @@ function hasAnyIn(informer: Pick<Informer, "all">, namespace: string): boolean {
 
 function startProvider(context: Context, deployments: Informer<VirtualDeployment>) {
   const owners = { isOptional: true, labelSelector: "" };
-  const ofClusters: Controller<AetherCluster> = new Controller(context, kinds.aetherClusters, (pass) => reconcileCluster(pass, provider.clusters), true);
-  const ofMachines: Controller<AetherMachine> = new Controller(context, kinds.aetherMachines, (pass) => reconcileMachine(pass, provider), true);
+  const ofClusters: Controller<AetherCluster> = new Controller(
+    context,
+    kinds.aetherClusters,
+    (pass) => reconcileCluster(pass, provider.clusters),
+    true,
+  );
+  const ofMachines: Controller<AetherMachine> = new Controller(
+    context,
+    kinds.aetherMachines,
+    (pass) => reconcileMachine(pass, provider),
+    true,
+  );
   const provider: Provider = {
     clusters: informerOf<Cluster>(context, clusters, owners),
     machines: informerOf<Machine>(context, machines, owners),
@@ -78,5 +109,8 @@ function startProvider(context: Context, deployments: Informer<VirtualDeployment
     deployments,
     chooser: new DomainChooser(ofMachines.informer),
   };
-  return { provider, controllers: [ofClusters, ofMachines, new Controller(context, kinds.aetherMachineTemplates, reconcileTemplate)] };
+  return {
+    provider,
+    controllers: [ofClusters, ofMachines, new Controller(context, kinds.aetherMachineTemplates, reconcileTemplate)],
+  };
 }

@@ -44,10 +44,16 @@ export async function main(words: readonly string[], stop: AbortSignal): Promise
     return 0;
   }
   const kube = new KubeClient(loadKubeConfig(values.kubeconfig), "aether-operator");
-  const settings = { namespace: values.namespace || undefined, watchFilter: values["watch-filter"] || undefined, isProvider: values["cluster-api"] };
+  const settings = {
+    namespace: values.namespace || undefined,
+    watchFilter: values["watch-filter"] || undefined,
+    isProvider: values["cluster-api"],
+  };
   let isReady = false;
   if (values["health-port"] !== undefined) {
-    const server = createServer(({ url }, answer) => answer.writeHead(url === "/healthz" || (url === "/readyz" && isReady) ? 200 : 503).end());
+    const server = createServer(({ url }, answer) =>
+      answer.writeHead(url === "/healthz" || (url === "/readyz" && isReady) ? 200 : 503).end(),
+    );
     await once(server.listen(Number(values["health-port"])), "listening");
   }
   await awaitDefinitions(kube, settings, stop);

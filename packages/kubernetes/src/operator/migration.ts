@@ -30,13 +30,15 @@ export async function reconcileMigration(pass: Pass<VolumeMigration>): Promise<O
   if (pass.isDeleted) {
     // After the switch it cannot be called off, and ends by itself.
     if (operation?.endedAt === null)
-      await aether.operations.cancel(id, { body: {} }).catch((error: unknown) => {
+      await aether.operations.cancel(id).catch((error: unknown) => {
         if (!isRefused(error, "illegal_transition", "conflict", "not_found")) throw error;
       });
     return pass.removeFinalizer();
   }
   if (operation === undefined && phase === "Running")
-    return stalled("Forgotten", `Aether has no operation ${id} any more; see: aether volume show ${spec.volume}`, { status: { phase: "Failed" } });
+    return stalled("Forgotten", `Aether has no operation ${id} any more; see: aether volume show ${spec.volume}`, {
+      status: { phase: "Failed" },
+    });
   if (operation === undefined) {
     const body = toRequest(spec);
     await pass.addFinalizer();
@@ -54,7 +56,9 @@ export async function reconcileMigration(pass: Pass<VolumeMigration>): Promise<O
 function toRequest({ volume, node, storage, cold, bandwidth, keepSource }: MigrationSpec): MoveRequest {
   const parse = (key: string, text: string, read: (text: string) => number, example: string): number => {
     if (Number.isFinite(read(text))) return Math.round(read(text));
-    throw new Interruption(stalled("InvalidSpec", `spec.${key} cannot be read; for example: ${example}`, { status: { phase: "Failed" } }));
+    throw new Interruption(
+      stalled("InvalidSpec", `spec.${key} cannot be read; for example: ${example}`, { status: { phase: "Failed" } }),
+    );
   };
   return {
     volume,
@@ -71,10 +75,18 @@ async function describe(aether: Aether, operation: Answer<"operations", "get">):
   const [target] = targets;
   // A running machine takes its volumes along by a live migration.
   const move = (await ifFound(aether.volumeMigrations.get(id))) ?? (await ifFound(aether.migrations.get(id)));
-  const fields = { operation: id, step: target?.step ?? undefined, from: move?.from, to: move?.to, checksum: move?.digest ?? undefined };
+  const fields = {
+    operation: id,
+    step: target?.step ?? undefined,
+    from: move?.from,
+    to: move?.to,
+    checksum: move?.digest ?? undefined,
+  };
   const inPhase = (phase: string) => ({ status: { ...fields, phase } });
-  if (endedAt === null) return working("Migrating", blocker?.why ?? target?.status ?? "", { ...inPhase("Running"), again: pollMs });
-  if (state === "completed" && target?.state === "done") return ready("Succeeded", `the volume is on ${move?.to}`, inPhase("Succeeded"));
+  if (endedAt === null)
+    return working("Migrating", blocker?.why ?? target?.status ?? "", { ...inPhase("Running"), again: pollMs });
+  if (state === "completed" && target?.state === "done")
+    return ready("Succeeded", `the volume is on ${move?.to}`, inPhase("Succeeded"));
   const why = [move?.why, target?.why, operation.why].find((text) => (text ?? "") !== "") ?? `the operation is ${state}`;
   const phase = state === "cancelled" ? "Cancelled" : "Failed";
   return stalled(phase, `${why}; see: aether operation show ${id}`, inPhase(phase));

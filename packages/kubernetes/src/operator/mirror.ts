@@ -22,7 +22,9 @@ export function mirrorCluster(context: Context, namespace: string) {
     try {
       const aether = context.credentials.open(namespace);
       if (aether.access().tenant !== undefined)
-        throw new Interruption(unknown("Refused", "a tenant may not read the nodes; give the operator's namespace a viewer's credentials"));
+        throw new Interruption(
+          unknown("Refused", "a tenant may not read the nodes; give the operator's namespace a viewer's credentials"),
+        );
       const nodes = await readPages(
         (after) => aether.nodes.list({ query: { role: "all", after, limit: 1_000 } }),
         (page) => page.nodes.filter(({ left }) => !left),
@@ -38,7 +40,8 @@ export function mirrorCluster(context: Context, namespace: string) {
     return refreshMs;
   });
   const nouns = ["cluster", "node", "agent", "alert", "silence", "node-facts"];
-  for (const watched of [topic.credentials(namespace), ...nouns.map(topic.noun)]) context.topics.subscribe(watched, () => queue.add("all"));
+  for (const watched of [topic.credentials(namespace), ...nouns.map(topic.noun)])
+    context.topics.subscribe(watched, () => queue.add("all"));
   queue.add("all");
   return { queue, controllers: [mirrors.cluster.controller, mirrors.nodes.controller] };
 }
@@ -101,14 +104,24 @@ async function describeCluster(aether: Aether, nodes: readonly Node[]): Promise<
     ...silent.filter(({ roles }) => roles.includes("member")).map(({ name }) => `member ${name} is not heard`),
     ...alerts.filter(({ severity }) => severity === "critical").map(({ summary }) => summary),
   ];
-  const outcome = problem === undefined ? ready("Healthy", "", { status }) : working("Degraded", `${problem}; see: aether health`, { status });
+  const outcome =
+    problem === undefined ? ready("Healthy", "", { status }) : working("Degraded", `${problem}; see: aether health`, { status });
   return new Map([[cluster.name, outcome]]);
 }
 
 /** A node that is not heard may well run. */
 function describeNode({ name, roles, contact, duty, address, agent }: Node): Outcome {
   const { class: nodeClass, pool, labels, version } = agent ?? {};
-  const status = { roles, contact, duty, address: address ?? undefined, class: nodeClass, pool, labels, version: version ?? undefined };
+  const status = {
+    roles,
+    contact,
+    duty,
+    address: address ?? undefined,
+    class: nodeClass,
+    pool,
+    labels,
+    version: version ?? undefined,
+  };
   const isHeard = contact === "reachable" && (agent?.contact ?? contact) === "reachable";
   return isHeard ? ready("Reachable", "", { status }) : unknown("NotHeard", `see: aether node show ${name}`, { status });
 }

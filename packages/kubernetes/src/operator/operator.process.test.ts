@@ -19,8 +19,10 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   };
   const withData = { ...idleMachine, volumes: [{ name: "data", size: "4Mi" }] };
   /** Its placement and how often that has started: a restart changes one of them. */
-  const startsOf = async (key: string) => (await stage.workload(key))?.instances.map(({ placement, run, restarts }) => [placement, run, restarts]);
-  const eventsOf = (name: string) => kube.kubectl(["-n", "shop", "get", "events", `--field-selector=involvedObject.name=${name}`]);
+  const startsOf = async (key: string) =>
+    (await stage.workload(key))?.instances.map(({ placement, run, restarts }) => [placement, run, restarts]);
+  const eventsOf = (name: string) =>
+    kube.kubectl(["-n", "shop", "get", "events", `--field-selector=involvedObject.name=${name}`]);
 
   beforeAll(async () => {
     const policy = join(kube.folder, "audit.json");
@@ -38,9 +40,14 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     mkdirSync(join(site, "templates"), { recursive: true });
     writeFileSync(join(site, "Chart.yaml"), "{apiVersion: v2, name: site, version: 1.0.0}");
     const spec = { ...withData, constraints: { labels: { disk: "ssd" } }, environment: { logLevel: "debug" } };
-    writeFileSync(join(site, "templates/web.yaml"), JSON.stringify({ ...avds, plural: undefined, metadata: { name: "web" }, spec }));
+    writeFileSync(
+      join(site, "templates/web.yaml"),
+      JSON.stringify({ ...avds, plural: undefined, metadata: { name: "web" }, spec }),
+    );
     let isInstalled = false;
-    const installing = kube.run("helm", ["install", "site", site, "-n", "shop", "--wait", "--timeout=5m"]).finally(() => (isInstalled = true));
+    const installing = kube
+      .run("helm", ["install", "site", site, "-n", "shop", "--wait", "--timeout=5m"])
+      .finally(() => (isInstalled = true));
     await until("web").toMatch(/^False Unschedulable: .*label/);
     await sleep(5_000);
     expect(isInstalled).toBe(false);
@@ -74,13 +81,23 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     mkdirSync(folder);
     const object = { apiVersion: avds.apiVersion, kind: avds.kind, metadata: { name: "synced", namespace: "shop" } };
     writeFileSync(join(folder, "synced.yaml"), JSON.stringify({ ...object, spec: { ...idleMachine, desiredState: "Running" } }));
-    const components = (await kube.run("flux", ["install", "--export", "--components=kustomize-controller"])).stdout.split(/^---\n/m);
-    await kube.kubectl(["create", "-f", "-"], components.find((each) => each.includes("kind: CustomResourceDefinition")));
+    const components = (await kube.run("flux", ["install", "--export", "--components=kustomize-controller"])).stdout.split(
+      /^---\n/m,
+    );
+    await kube.kubectl(
+      ["create", "-f", "-"],
+      components.find((each) => each.includes("kind: CustomResourceDefinition")),
+    );
     await kube.kubectl(["wait", "--for=condition=Established", "crd/kustomizations.kustomize.toolkit.fluxcd.io"]);
     const spec = { interval: "1m", prune: true, sourceRef: { kind: "GitRepository", name: "git" } };
-    await stage.create({ apiVersion: "kustomize.toolkit.fluxcd.io/v1", kind: "Kustomization", plural: "kustomizations" }, "git", { spec });
+    await stage.create({ apiVersion: "kustomize.toolkit.fluxcd.io/v1", kind: "Kustomization", plural: "kustomizations" }, "git", {
+      spec,
+    });
     const flux = (verb: string) => kube.run("flux", [verb, "kustomization", "git", "-n", "shop", "--path", folder]);
-    await kube.kubectl(["apply", "--server-side", "--field-manager=kustomize-controller", "-f", "-"], (await flux("build")).stdout);
+    await kube.kubectl(
+      ["apply", "--server-side", "--field-manager=kustomize-controller", "-f", "-"],
+      (await flux("build")).stdout,
+    );
     await until("synced").toMatch(/^True Running/);
     expect(await flux("diff")).toMatchObject({ code: 0, stdout: "" });
     await stage.patch(avds, "synced", { spec: { desiredState: "Stopped" } });
@@ -130,7 +147,10 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.create(volumeMigrations, "typo", { spec: { volume: "none.0.data", node: "n1" } }, { namespace: "ops" });
     await expect(stage.patch(volumeMigrations, "ops/move", { spec: { cold: false } })).rejects.toThrow("the spec cannot change");
     await until("ops/move", volumeMigrations).toMatch(/^True Succeeded/);
-    expect((await stage.get(volumeMigrations, "ops/move"))?.status).toMatchObject({ phase: "Succeeded", checksum: expect.any(String) });
+    expect((await stage.get(volumeMigrations, "ops/move"))?.status).toMatchObject({
+      phase: "Succeeded",
+      checksum: expect.any(String),
+    });
     expect(await stage.aether.workloads.volume(volume!)).toMatchObject({ location });
     expect((await stage.aether.operations.list()).operations).toHaveLength(1);
     await until("ops/typo", volumeMigrations).toMatch(/^False Waiting: there is no volume/);
@@ -139,7 +159,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
 
   it("nothing is written while nothing changes, and a stop by hand is reported", async () => {
     const writes = async () => ({
-      kubernetes: readFileSync(audit, "utf8").split("\n").filter((line) => !line.includes("/leases")).length,
+      kubernetes: readFileSync(audit, "utf8")
+        .split("\n")
+        .filter((line) => !line.includes("/leases")).length,
       aether: (await stage.workload("web"))?.version,
     });
     await sleep(3_000);
@@ -172,7 +194,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.remove(avds, "synced");
     await stage.patch(avds, "synced", { metadata: { finalizers: [] } });
     stage.startOperator();
-    await expect.poll(() => eventsOf("aether-credentials"), patience).toMatch(/Warning +Orphan .* runs on without its object synced/);
+    await expect
+      .poll(() => eventsOf("aether-credentials"), patience)
+      .toMatch(/Warning +Orphan .* runs on without its object synced/);
     await stage.create(avds, "synced", { spec });
     await until("synced").toMatch(/^True Running/);
     expect(await startsOf("synced")).toEqual(before);
@@ -218,7 +242,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.run("operator", "revoke", "second");
     // This client is in no Secret, and follows only while it is used.
     const using = setInterval(() => void stage.aether.cluster.level().catch(() => undefined), 2_000);
-    await stage.run("cluster", "rotate-secret", "--yes").finally(() => clearInterval(using));
+    await stage.run("cluster", "rotate-secret").finally(() => clearInterval(using));
     expect((await stage.get(secrets, "aether-credentials")) as Secret | undefined).toHaveProperty(["data", "renewed.pem"]);
     await stage.operators.at(-1)?.stop();
     stage.startOperator();

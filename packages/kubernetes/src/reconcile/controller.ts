@@ -52,7 +52,9 @@ export class Controller<T extends Reconciled> {
   /** `isPausable`: its objects always have the condition Paused. */
   constructor(context: Context, resource: Resource, reconcile: Reconcile<T>, isPausable = false) {
     [this.#context, this.#reconcile, this.#isPausable] = [context, reconcile, isPausable];
-    this.queue = new WorkQueue(resource.kind, (key) => this.#run(key).catch((error: unknown) => (error instanceof Interruption ? undefined : Promise.reject(error as Error))));
+    this.queue = new WorkQueue(resource.kind, (key) =>
+      this.#run(key).catch((error: unknown) => (error instanceof Interruption ? undefined : Promise.reject(error as Error))),
+    );
     const onChange = ({ metadata }: T): void => {
       this.queue.add(keyOf(metadata));
       if (metadata.namespace !== undefined) context.credentials.protection.add(metadata.namespace);
@@ -70,10 +72,12 @@ export class Controller<T extends Reconciled> {
     if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers?.includes(finalizer) !== true) return;
     const [ends, wake] = [[] as (() => void)[], () => this.queue.add(key)];
     this.#subscriptions.set(key, ends);
-    const pass = new Pass(this.#context, this.informer, object, (watched) => ends.push(this.#context.topics.subscribe(watched, wake)));
+    const pass = new Pass(this.#context, this.informer, object, (watched) =>
+      ends.push(this.#context.topics.subscribe(watched, wake)),
+    );
     const found = await this.#reconcile(pass).catch((error: unknown) => {
       if (error instanceof Interruption) return error.outcome;
-      return outcomeOfRefusal(error) ?? Promise.reject(error as Error);
+      return outcomeOfRefusal(error) ?? Promise.reject(error);
     });
     if (found !== undefined) await this.#report(pass, found);
     return found?.again;
@@ -152,7 +156,9 @@ export class Pass<T extends Reconciled> {
   }
 
   async #take(writing: Promise<T>): Promise<void> {
-    const written = await writing.catch((error: unknown) => Promise.reject(hasStatus(error, 404) ? new Interruption() : (error as Error)));
+    const written = await writing.catch((error: unknown) =>
+      Promise.reject(hasStatus(error, 404) ? new Interruption() : (error as Error)),
+    );
     this.#informer.remember(written, this.object);
     this.object = written;
     this.context.topics.publish(topic.object(this.#informer.resource, written.metadata));

@@ -36,7 +36,12 @@ export class Credentials {
     this.#o = o;
     this.protection = new WorkQueue("credentials", (namespace) => this.#protect(namespace));
     const selection = { namespace: o.namespace, fieldSelector: `metadata.name=${name}` };
-    this.informer = new Informer(o.kube, secrets, { ...selection, onChange: (secret, isGone) => this.#take(secret, isGone) }, o.signal);
+    this.informer = new Informer(
+      o.kube,
+      secrets,
+      { ...selection, onChange: (secret, isGone) => this.#take(secret, isGone) },
+      o.signal,
+    );
   }
 
   /** Throws an {@link Interruption} unless Aether answers. `topic.credentials` is published when that changes. */
@@ -59,14 +64,18 @@ export class Credentials {
     else this.#byNamespace.set(namespace, now);
     if (now instanceof Session) now.namespaces.add(namespace);
     if (before instanceof Session) before.namespaces.delete(namespace);
-    for (const [digest, session] of this.sessions) if (session.namespaces.size === 0 && this.sessions.delete(digest)) session.close();
+    for (const [digest, session] of this.sessions)
+      if (session.namespaces.size === 0 && this.sessions.delete(digest)) session.close();
     this.#o.topics.publish(topic.credentials(namespace));
   }
 
   #connect({ data = {} }: Secret): Session | Outcome {
     const [file, renewed = ""] = [data[accessKey], data[renewedKey]];
     if (file === undefined)
-      return stalled("CredentialsInvalid", `the Secret ${name} has no key ${accessKey}; make it with --from-file=${accessKey}=FILE`);
+      return stalled(
+        "CredentialsInvalid",
+        `the Secret ${name} has no key ${accessKey}; make it with --from-file=${accessKey}=FILE`,
+      );
     const digest = hash("sha256", file);
     const known = this.sessions.get(digest);
     if (known !== undefined) return known;
@@ -96,7 +105,10 @@ export class Credentials {
     const isNeeded = isInUse(namespace);
     if (isNeeded === finalizers.includes(finalizer) || (isNeeded && deletionTimestamp !== undefined)) return;
     const next = isNeeded ? [...finalizers, finalizer] : finalizers.filter((each) => each !== finalizer);
-    this.informer.remember(await kube.patch(secrets, secret.metadata, { metadata: { resourceVersion, finalizers: next } }), secret);
+    this.informer.remember(
+      await kube.patch(secrets, secret.metadata, { metadata: { resourceVersion, finalizers: next } }),
+      secret,
+    );
   }
 }
 

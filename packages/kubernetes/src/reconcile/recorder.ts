@@ -1,4 +1,5 @@
 /** Events for `kubectl describe`. They are a courtesy: what is too many, or cannot be written, is dropped. */
+import { randomBytes } from "node:crypto";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { log } from "../base/log.ts";
 import { pause } from "../base/pause.ts";
@@ -23,7 +24,10 @@ export class Recorder {
     const now = new Date().toISOString();
     this.#waiting.push({
       // Those of objects without a namespace belong into `default`.
-      metadata: { namespace: namespace ?? "default", name: "", generateName: `${name.slice(0, 50).replace(/[.-]+$/, "")}-` } as Written["metadata"],
+      metadata: {
+        namespace: namespace ?? "default",
+        name: `${name.slice(0, 200).replace(/[.-]+$/, "")}.${randomBytes(8).toString("hex")}`,
+      },
       involvedObject: { apiVersion, kind, name, namespace, uid },
       type,
       reason,

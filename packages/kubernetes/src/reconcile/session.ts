@@ -1,6 +1,7 @@
 /** One access file's connection to Aether, which all namespaces with that file share. Its feed wakes what an event is about. */
 import { eventCatalog } from "@aether/core/internal/catalog";
 import type { Entry } from "@aether/core/internal/api/operations";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Access } from "../aether/access.ts";
 import { connectAether, ifFound, isRefused, type Aether } from "../aether/client.ts";
@@ -55,7 +56,8 @@ export class Session {
   /** A member without a leader opens a feed too, but answers no list. */
   async #probe(): Promise<void> {
     const { featureLevel = 0 } = (await ifFound(this.aether.cluster.level())) ?? {};
-    if (featureLevel < 6) throw new AetherError("feature_level", "the cluster is older than 0.6.0", "see: aether cluster upgrade --help");
+    if (featureLevel < 6)
+      throw new AetherError("feature_level", "the cluster is older than 0.6.0", "see: aether cluster upgrade --help");
     await this.aether.tenants.list({ query: { limit: 1 } });
   }
 
@@ -73,7 +75,7 @@ export class Session {
   }
 
   #publish({ events }: Entry): void {
-    for (const { type, id } of events) {
+    for (const { type, id } of events as readonly DomainEvent[]) {
       this.#topics.publish(topic.thing(id));
       this.#topics.publish(topic.noun(eventCatalog.get(type)?.noun ?? ""));
     }

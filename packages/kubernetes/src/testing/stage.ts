@@ -53,7 +53,14 @@ export class Stage {
     };
     const startKubernetes = async (): Promise<void> => {
       await this.kube.start({ controllers: ["garbagecollector", "namespace"], ...options });
-      const words = ["install", "aether", chart, "--namespace=aether-system", "--create-namespace", ...values.map((each) => `--set=${each}`)];
+      const words = [
+        "install",
+        "aether",
+        chart,
+        "--namespace=aether-system",
+        "--create-namespace",
+        ...values.map((each) => `--set=${each}`),
+      ];
       const { code, stderr } = await this.kube.run("helm", words);
       if (code !== 0) throw new Error(stderr);
       this.kubeconfig = await this.kube.kubeconfigOf("aether-system", "aether-operator");
@@ -88,7 +95,9 @@ export class Stage {
   async setCredentials(namespace: string, access: Buffer): Promise<void> {
     const [metadata, data] = [{ namespace, name: "aether-credentials" }, { "access.pem": access.toString("base64") }];
     const { client } = this.kube;
-    await ((await client.get(secrets, metadata)) ? client.patch(secrets, metadata, { data }) : client.create(secrets, { metadata, data }));
+    await ((await client.get(secrets, metadata))
+      ? client.patch(secrets, metadata, { data })
+      : client.create(secrets, { metadata, data }));
   }
 
   startOperator(...flags: readonly string[]): RunningOperator {
