@@ -131,6 +131,8 @@ function decideResume(pass: Pass, command: typeof commands.ResumeOperation.Type,
     if (target.state !== "skipped") skipped.push(target);
   }
   const retried = command.failed === "skip" ? [] : failures.filter(({ node }) => !named.has(node));
+  if (kind.together === true && skipped.length + retried.length > 0)
+    return refusal(operation, "takes its nodes only together, and only once", "start another");
   const [first] = retried;
   if (first !== undefined && command.failed === undefined)
     return refusal(

@@ -26,6 +26,8 @@ export interface Kind<Spec = unknown, Params = unknown> {
    * operations, outside their budgets.
    */
   holds?(spec: Spec): readonly string[];
+  /** Its few targets take each step together, outside waves and budgets: see together.ts. Its steps apply to all, and none is `down`. */
+  readonly together?: true;
   /** The leading steps whose effect is `none` prepare a target: they run ahead of waves, windows and the budget. */
   readonly steps: readonly Step<Spec, Params>[];
   /** For a target that fails after a change and before its commit point. Without one that applies, it needs an operator. */

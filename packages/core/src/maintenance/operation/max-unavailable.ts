@@ -8,6 +8,7 @@ import { describeDisruption, disruptionOf } from "../../cluster/disruption/state
 import { allMembers } from "../../cluster/member/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { nodeReboots, reboots } from "../reboot/state.ts";
+import { TargetStepBegun } from "./events.ts";
 import type { Conflict } from "./kind.ts";
 import { beginTarget, type Move, type Pass } from "./move-target.ts";
 import { isMember, leaderOf } from "./node-state.ts";
@@ -32,6 +33,7 @@ export const nodeBlocker = ({ operation, node }: TargetRow, why: string): Blocke
 /** `freed`: an active target's node that the same entry gives back, in contact and on duty. */
 export function admitTargets(pass: Pass, freed?: string): Admitted {
   const { world, operation } = pass;
+  if (operation.kind.together === true) return admitTogether(pass);
   const { maxUnavailable } = operation.row.policy;
   const activeMax = operation.row.needsCanary === true ? 1 : maxUnavailable;
   if (operation.count("active") - Number(freed !== undefined) >= activeMax) return { moves: [], blocker: null };
@@ -78,6 +80,23 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   }
   const isOverBudget = others.length > 0 && !hasRoom();
   return { moves, blocker: blockers[0] ?? (isOverBudget ? budgetBlocker(pass, others) : null) };
+}
+
+/** All of them, or none. One that ends instead of beginning does so alone, and takes the others with it in the next pass. */
+function admitTogether(pass: Pass): Admitted {
+  const { operation } = pass;
+  if (operation.count("pending") + operation.count("preparing") > 0) return { moves: [], blocker: null };
+  const moves: Move[] = [];
+  for (const target of operation.targets("queued")) {
+    const begun = beginTarget(pass, target);
+    if (begun.is === "waiting") {
+      const why = `${target.node} cannot begin: ${begun.why}`;
+      return { moves: [], blocker: { why, command: `aether operation cancel ${operation.id}` } };
+    }
+    if (begun.events[0]?.type !== TargetStepBegun.type) return { moves: [begun], blocker: null };
+    moves.push(begun);
+  }
+  return { moves, blocker: null };
 }
 
 const isQueued = ({ operation }: Pass, { state, wave }: TargetRow): boolean => state === "queued" && wave === operation.row.wave;

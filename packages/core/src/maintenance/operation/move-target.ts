@@ -14,6 +14,7 @@ import { beginning, done, failed, waiting, type Failed, type Kind, type Step, ty
 import { bootOf, departureOf, endDrain, findBlocker, isLost, isMember, silenceOf } from "./node-state.ts";
 import type { Operation } from "./operation.ts";
 import { targetId, type TargetRow } from "./state.ts";
+import { isPastCommit, lostCompanion, observeTogether } from "./together.ts";
 
 /** One evaluation of an operation, on one state and at one time. */
 export interface Pass {
@@ -53,6 +54,8 @@ export function beginTarget(pass: Pass, target: TargetRow): Move | Waiting {
   const { kind } = pass.operation;
   const departure = departureOf(pass.world, kind, target) ?? exclusionOf(pass, target);
   if (departure !== null) return endTarget(pass, target, "skipped", departure);
+  const lost = kind.together === true ? lostCompanion(contextOf(pass, target)) : null;
+  if (lost !== null) return failTarget(pass, target, lost);
   const begun = beginNext(pass, target, kind.steps.slice(target.state === "pending" ? 0 : countPreparingSteps(kind)));
   return begun.is === "failed" ? failTarget(pass, target, begun.why) : begun;
 }
@@ -75,7 +78,9 @@ export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
   if (at < 0 && target.why !== "" && !path.some((step) => applies(step, context)))
     return endTarget(pass, target, "needs-operator", target.why);
   // Without a current step, a target that has just turned back counts as `done`, so that the first step of its way back begins.
-  const verdict = path[at]?.observe(context) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
+  const isTogether = kind.together === true && target.state === "active" && target.why === "";
+  const observe = (step: Step) => (isTogether ? observeTogether(kind, step, context) : step.observe(context));
+  const verdict = (path[at] && observe(path[at])) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
   const leaveStep = (isLast: boolean) => (isLast ? finish(pass, target) : beginNext(pass, target, path.slice(at + 1)));
   const next = verdict.is === "done" ? leaveStep(verdict.isLast) : verdict;
   if (next.is === "failed") return failTarget(pass, target, next.why);
@@ -110,15 +115,13 @@ const finish = (pass: Pass, target: TargetRow): Move =>
 
 /** An unchanged target ends as failed. A changed one turns back if it can, and otherwise needs an operator. */
 function failTarget(pass: Pass, target: TargetRow, given: string, mayGoBack = true): Move {
-  const [{ steps, wayBack = [], commitPoint }, context] = [pass.operation.kind, contextOf(pass, target)];
+  const [{ kind }, { wayBack = [] }, context] = [pass.operation, pass.operation.kind, contextOf(pass, target)];
   // An empty `why` would mean that it has not failed.
   const why = given || "no reason was given";
   if (!target.hasChanged) return endTarget(pass, target, "failed", why);
   if (target.why !== "")
     return endTarget(pass, target, "needs-operator", `${target.why.slice(0, 250)}; and on its way back: ${why}`);
-  const placeOf = (name: string | null): number => steps.findIndex((step) => step.name === name);
-  const hasCommitted = commitPoint !== undefined && placeOf(target.step) > placeOf(commitPoint);
-  const first = mayGoBack && !hasCommitted ? wayBack.find((step) => applies(step, context)) : undefined;
+  const first = mayGoBack && !isPastCommit(kind, target) ? wayBack.find((step) => applies(step, context)) : undefined;
   if (first === undefined) return endTarget(pass, target, "needs-operator", why);
   const until = pass.now + first.deadlineMs(context);
   return { is: "failure", events: [events.TargetTurnedBack.of(idOf(target), { why: cutWhy(why), until })] };

@@ -16,9 +16,11 @@ const isAdminRow = (row: OperatorRow | undefined): boolean => row === undefined 
 
 /**
  * Who stands behind a name. `operator add` gives the new key to whoever runs it, so a name counts as the person who added it, unless that
- * is an admin. Null for names that have added each other in a circle, which would hide that person.
+ * is an admin. Null for a program of the cluster, whose name has a colon, and for names that have added each other in a circle, which would
+ * hide that person.
  */
 function personOf(world: World, name: string): string | null {
+  if (name.includes(":")) return null;
   const seen = new Set<string>();
   for (let at = name; !seen.has(at);) {
     seen.add(at);
@@ -47,7 +49,7 @@ function whySamePerson(world: World, first: string, second: string, index: numbe
 
 /** Those who have approved so far, and still have access. */
 export const approversOf = (world: World, { approvals = [] }: OperationRow): readonly string[] =>
-  approvals.flatMap(({ by }) => (operatorOf(world, by)?.revoked ? [] : by));
+  approvals.flatMap(({ by }) => (operatorOf(world, by)?.revoked || personOf(world, by) === null ? [] : by));
 
 /** Why `name` cannot be the second who approves, or null. */
 export function secondApproverRefusal(world: World, id: string, row: OperationRow, name: string): Rejection | null {

@@ -55,7 +55,7 @@ export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: Ope
     const domain = policy.failureDomain === null ? "" : (agent?.profile.labels[policy.failureDomain] ?? "");
     planned.push({ node, incarnation: agent?.incarnation ?? 0, domain, ...(params !== undefined && { params }) });
   }
-  const waves = cutIntoWaves(world, kind.name, planned, policy);
+  const waves = kind.together === true ? [planned] : cutIntoWaves(world, kind.name, planned, policy);
   return { digest: hash("sha256", canonicalJson([kind.name, request.spec, policy, waves])).slice(0, 16), policy, waves };
 }
 

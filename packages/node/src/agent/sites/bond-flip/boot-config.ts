@@ -1,0 +1,143 @@
+/**
+ * The files from which a host makes its bond at the next boot. A flip adds a file that overrides the mode, and edits none of the host's:
+ * see "drop-in" in systemd.netdev(5), and netplan-generate(8) for the order of netplan's files.
+ */
+import { chmod, mkdir, rm } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { listFolder, readIfThere, syncFolder, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import type { FlipOrder, StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { ConfigFile } from "./note.ts";
+
+export interface BootConfig {
+  readonly manager: StageFacts["manager"];
+  readonly files: readonly ConfigFile[];
+}
+
+type Wanted = Pick<FlipOrder, "bond" | "from" | "to" | "ports" | "primary">;
+
+/** A file of one name hides those in later folders. */
+const unitFolders = ["etc", "run", "usr/local/lib", "usr/lib"].map((top) => `${top}/systemd/network`);
+const dropIn = "zz-aether-flip.conf";
+const heading = "# Written by `aether site bond flip`. It overrides the other files of this bond.\n";
+
+/** Reads only. Throws, with the name of the cause, if a flip could not make the next boot come up in the new mode. */
+export async function planBootConfig(root: string, wanted: Wanted): Promise<BootConfig> {
+  const { bond, from, to, primary } = wanted;
+  const other = await findOtherManager(root, bond);
+  if (other !== null) throw new Error(`${other} configures ${bond}, and only systemd-networkd and netplan can keep a new mode`);
+  const netdev = await findNetdev(root, bond);
+  if (netdev === undefined) throw new Error(`no file of systemd-networkd or netplan makes ${bond}, so no boot would keep its mode`);
+  const yaml = join(root, `etc/netplan/zz-aether-${bond}.yaml`);
+  const manager = netdev.name.startsWith("10-netplan-") ? "netplan" : "systemd-networkd";
+  // netplan renders its files at boot, so they lack a flip since then.
+  const ownYaml = (manager === "netplan" && (await readIfThere(yaml))) || "";
+  const configured = /^ +mode: "(.*)"$/m.exec(ownYaml)?.[1] ?? valueOf(netdev.text, "Bond", "Mode") ?? "balance-rr";
+  if (configured !== from) throw new Error(`${bond} runs as ${from}, but its next boot would make it ${configured}`);
+  const ownPrimary = /^ +primary: "(.*)"$/m.exec(ownYaml)?.[1];
+  const unit = to === "active-backup" && primary !== null ? await unitToMark(root, wanted, primary, ownPrimary) : undefined;
+  const planned = manager === "netplan" ? await netplanFile(yaml, wanted, netplanId(unit) ?? ownPrimary) : dropIns(netdev.name, unit);
+  const files = planned.map(async ([path, text]) => ({ path, before: await readIfThere(path), after: `${heading}${text}` }));
+  return { manager, files: await Promise.all(files) };
+
+  function dropIns(netdevName: string, network: string | undefined): readonly (readonly [string, string])[] {
+    const pathOf = (name: string): string => join(root, "etc/systemd/network", `${name}.d`, dropIn);
+    const mark = network === undefined ? [] : [[pathOf(network), "[Network]\nPrimarySlave=true\n"] as const];
+    return [...mark, [pathOf(netdevName), `[Bond]\nMode=${to}\n`]];
+  }
+}
+
+/** Does nothing if the file is so already, which also holds on a full disk. Null removes it. */
+export async function writeConfigFile(path: string, text: string | null): Promise<void> {
+  if ((await readIfThere(path)) === text) return;
+  if (text === null) return rm(path).then(() => syncFolder(dirname(path)));
+  // systemd-networkd is not root, and netplan warns of files that others can read.
+  await mkdir(dirname(path), { recursive: true });
+  await chmod(dirname(path), 0o755);
+  await writeDurably(path, text, path.endsWith(".yaml") ? 0o600 : 0o644);
+  await syncFolder(dirname(dirname(path)));
+}
+
+async function netplanFile(path: string, { bond, to }: Wanted, primary: string | undefined) {
+  const later = (await listFolder(dirname(path))).find((name) => /^(?!zz-aether-).*\.yaml$/.test(name) && name > basename(path));
+  if (later !== undefined) throw new Error(`netplan's file ${later} would override the new mode; give it an earlier name`);
+  const parameters = [`mode: "${to}"`, ...(primary === undefined ? [] : [`primary: "${primary}"`])];
+  const lines = ["network:", "  version: 2", "  bonds:", `    "${bond}":`, "      parameters:"];
+  return [[path, [...lines, ...parameters.map((line) => `        ${line}`), ""].join("\n")] as const];
+}
+
+const netplanId = (unit: string | undefined): string | undefined => /^10-netplan-(.*)\.network$/.exec(unit ?? "")?.[1];
+
+/**
+ * The .network file that must name its port the primary, or undefined if it does. Without a primary, two hosts on direct cables can choose
+ * different ones at a boot, and then nothing passes.
+ */
+async function unitToMark(root: string, { ports }: Wanted, primary: string, ownId: string | undefined): Promise<string | undefined> {
+  const units = await Promise.all(
+    ports.map(async (port) => {
+      const name = basename(/^NETWORK_FILE="?([^"\n]*)/m.exec(await readState(root, "systemd/netif/links", port))?.[1] ?? "");
+      const isMarked = /^(?:1|y|yes|t|true|on)$/i.test(valueOf(await readUnit(root, name), "Network", "PrimarySlave") ?? "");
+      return { port, name, isMarked: isMarked || (ownId !== undefined && ownId === netplanId(name)) };
+    }),
+  );
+  const [own, others] = [units.find(({ port }) => port === primary), units.filter(({ port }) => port !== primary)];
+  if (own === undefined || own.name === "") throw new Error(`systemd-networkd does not tell which file configures ${primary}`);
+  if (others.some(({ name }) => name === own.name))
+    throw new Error(`${own.name} configures several ports, so it cannot make ${primary} the primary; give each port a file`);
+  // netplan refuses all its files if they name two primaries.
+  const rival = others.find(({ isMarked }) => isMarked);
+  if (rival !== undefined) throw new Error(`the host's files make ${rival.port} the primary, not ${primary}`);
+  return own.isMarked ? undefined : own.name;
+}
+
+async function findOtherManager(root: string, bond: string): Promise<string | null> {
+  if (/^managed=true\r?$/m.test(await readState(root, "NetworkManager/devices", bond))) return "NetworkManager";
+  const folder = join(root, "etc/network");
+  const names = ["interfaces", ...(await listFolder(join(folder, "interfaces.d"))).map((name) => `interfaces.d/${name}`)];
+  const texts = await Promise.all(names.map((name) => readIfThere(join(folder, name)).catch(() => null)));
+  const stanzas = texts.flatMap((text) => [...(text ?? "").matchAll(/^[ \t]*iface[ \t]+(\S+)/gm)]);
+  return stanzas.some(([, name]) => name === bond) ? "ifupdown" : null;
+}
+
+/** A file below /run that has the device's index as its name. */
+async function readState(root: string, folder: string, device: string): Promise<string> {
+  const index = (await readIfThere(join(root, "sys/class/net", device, "ifindex")))?.trim();
+  return (index !== undefined && (await readIfThere(join(root, "run", folder, index)))) || "";
+}
+
+async function findNetdev(root: string, bond: string): Promise<{ name: string; text: string } | undefined> {
+  for (const name of await namesIn(root, "", ".netdev")) {
+    const text = await readUnit(root, name);
+    if (valueOf(text, "NetDev", "Name") !== bond) continue;
+    const later = (await namesIn(root, `${name}.d`, ".conf")).find((each) => each > dropIn);
+    if (later !== undefined) throw new Error(`${name}.d/${later} would override the new mode; give it an earlier name`);
+    return { name, text };
+  }
+  return undefined;
+}
+
+/** With its drop-ins. Empty if there is none. */
+async function readUnit(root: string, name: string): Promise<string> {
+  const read = async (path: string): Promise<string> => {
+    const texts = await Promise.all(unitFolders.map((folder) => readIfThere(join(root, folder, path))));
+    return texts.find((text) => text !== null) ?? "";
+  };
+  if (name === "") return "";
+  const paths = [name, ...(await namesIn(root, `${name}.d`, ".conf")).map((each) => `${name}.d/${each}`)];
+  return (await Promise.all(paths.map(read))).join("\n");
+}
+
+async function namesIn(root: string, below: string, ending: string): Promise<readonly string[]> {
+  const lists = await Promise.all(unitFolders.map((folder) => listFolder(join(root, folder, below))));
+  return [...new Set(lists.flat())].filter((name) => name.endsWith(ending)).toSorted();
+}
+
+/** The last assignment counts (systemd.syntax(7)). */
+function valueOf(text: string, section: string, key: string): string | undefined {
+  let [current, value]: [string, string | undefined] = ["", undefined];
+  for (const line of text.split("\n").map((each) => each.trim())) {
+    const [, name, assigned] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? [];
+    if (line.startsWith("[")) current = line;
+    else if (current === `[${section}]` && name === key) value = assigned;
+  }
+  return value;
+}

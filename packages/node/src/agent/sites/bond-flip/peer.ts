@@ -1,0 +1,88 @@
+/** The datagrams between the two ends. They cross the bond itself, so they need no member, and hearing one proves the link. */
+import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import type { ProbeFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { AgentClock } from "../../ports.ts";
+
+export interface PeerSocket {
+  /** Drops what it cannot send. */
+  send(text: string): void;
+  /** `onRefused`: the peer's kernel has answered that nothing listens there. */
+  listen(onText: (text: string) => void, onRefused: () => void): void;
+}
+
+/** `ready` waits for the countdown, `switching` for its ports, and `probing` counts packets. The others are phases of the note. */
+const states = ["staged", "armed", "ready", "switching", "probing", "verified", "flipped", "reverted"] as const;
+export type EndState = (typeof states)[number];
+
+export interface Status {
+  readonly state: EndState;
+  /** The coordinator's countdown. It is a span and not a time, so the ends' clocks need not agree. */
+  readonly flipInMs?: number;
+  readonly isSettled: boolean;
+  readonly isClosed: boolean;
+}
+
+const probePackets = 200;
+const [packetsAtOnce, burstGapMs, answerWithinMs] = [5, 25, 2_000];
+
+export class Peer {
+  /** The newest that it has sent. */
+  status: Status | null = null;
+  heardAt = -Infinity;
+  refusedAt = -Infinity;
+  /** When the coordinator flips, by the own clock. The packet that was fastest tells it best. */
+  flipAt = Infinity;
+  readonly #socket: PeerSocket;
+  readonly #clock: AgentClock;
+  readonly #operation: string;
+  readonly #unanswered = new Set<unknown>();
+  #pings = 0;
+
+  constructor(socket: PeerSocket, clock: AgentClock, operation: string) {
+    [this.#socket, this.#clock, this.#operation] = [socket, clock, operation];
+    socket.listen(
+      (text) => this.#receive(text),
+      () => void (this.refusedAt = clock.now()),
+    );
+  }
+
+  is = (...wanted: readonly EndState[]): boolean => wanted.some((state) => state === this.status?.state);
+
+  tell(status: Status): void {
+    this.#send(status);
+  }
+
+  /** Sends packets that the peer returns, and counts those that do not come back. */
+  async probe(sleep: (ms: number) => Promise<void>): Promise<ProbeFacts> {
+    this.#unanswered.clear();
+    for (let sent = 1; sent <= probePackets; sent++) {
+      this.#unanswered.add(++this.#pings);
+      this.#send({ ping: this.#pings });
+      if (sent % packetsAtOnce === 0) await sleep(burstGapMs);
+    }
+    for (let ms = 0; this.#unanswered.size > 0 && ms < answerWithinMs; ms += burstGapMs) await sleep(burstGapMs);
+    return { sent: probePackets, lost: this.#unanswered.size };
+  }
+
+  #send(fields: object): void {
+    this.#socket.send(JSON.stringify({ flip: this.#operation, ...fields }));
+  }
+
+  #receive(text: string): void {
+    const packet = parseJson(text);
+    if (!isRecord(packet) || packet["flip"] !== this.#operation) return;
+    const { ping, pong, flipInMs } = packet;
+    if (typeof ping === "number") return this.#send({ pong: ping });
+    if (typeof pong === "number") return void this.#unanswered.delete(pong);
+    const state = states.find((each) => each === packet["state"]);
+    if (state === undefined) return;
+    this.heardAt = this.#clock.now();
+    if (typeof flipInMs === "number") this.flipAt = Math.min(this.flipAt, this.heardAt + flipInMs);
+    // balance-rr reorders packets, and an outcome never changes.
+    if (this.is("flipped", "reverted") && state !== this.status?.state) return;
+    const [isSettled = false, isClosed = false] = (["isSettled", "isClosed"] as const).map(
+      (key) => packet[key] === true || this.status?.[key] === true,
+    );
+    this.status = { state, isSettled, isClosed };
+  }
+}

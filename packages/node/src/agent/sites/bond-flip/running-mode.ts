@@ -1,0 +1,106 @@
+/**
+ * Changes the mode of a running bond. The kernel takes a new mode only while the bond is down and has no ports (bond_options.c), and
+ * `networkctl reload` ignores one. So one `ip -batch` takes the bond apart, and puts back what that removes.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { listFolder } from "@aether/cloud/internal/local/durable-file";
+import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import { runTool, toolEnvironment } from "../../workloads/runtime/tool.ts";
+
+/** As `ip -json address show` prints it. */
+export interface Device {
+  readonly ifname: string;
+  readonly address: string;
+  readonly addr_info: readonly {
+    readonly family?: string;
+    readonly local?: string;
+    readonly prefixlen?: number;
+    readonly scope?: string;
+    readonly dynamic?: boolean;
+  }[];
+}
+
+export interface BondSetup {
+  /** The bond, and then the VLANs and bridges on it. */
+  readonly devices: readonly Device[];
+  /** As `ip -oneline route show table all` prints them. */
+  readonly routes: { readonly 4: string; readonly 6: string };
+}
+
+export interface ModeChange {
+  readonly bond: string;
+  readonly ports: readonly string[];
+  readonly mode: FlipMode;
+  readonly primary: string | null;
+}
+
+const ip = (...words: readonly string[]): Promise<string> => runTool("ip", words, { timeout: 30_000 });
+
+export async function readDevices(bond: string): Promise<readonly Device[]> {
+  const names = new Set([bond]);
+  for (const name of names)
+    for (const entry of await listFolder(`/sys/class/net/${name}`))
+      if (entry.startsWith("upper_")) names.add(entry.slice("upper_".length));
+  const all = JSON.parse(await ip("-json", "address", "show")) as readonly Device[];
+  return [...names].flatMap((name) => all.filter(({ ifname }) => ifname === name));
+}
+
+/** The device by which packets from `own` to `peer` leave. */
+export async function deviceTowards(own: string, peer: string): Promise<string> {
+  return / dev (\S+)/.exec(await ip("route", "get", peer, "from", own))?.[1] ?? "no device";
+}
+
+/**
+ * Starts `ip`, and returns the function that gives it its commands, which resolves with its complaints. A flip then costs no start of a
+ * program, and runs to its end if the caller is killed. `-force` goes on after a command that fails, so that the bond comes up again.
+ */
+export async function prepareChange(change: ModeChange): Promise<() => Promise<string>> {
+  const routesOf = (family: string) => ip("-oneline", family, "route", "show", "table", "all");
+  const [devices, v4, v6] = await Promise.all([readDevices(change.bond), routesOf("-4"), routesOf("-6").catch(() => "")]);
+  const lines = batchLines(change, { devices, routes: { 4: v4, 6: v6 } });
+  const child = spawn("ip", ["-force", "-batch", "-"], { env: toolEnvironment(), detached: true, stdio: ["pipe", "ignore", "pipe"] });
+  await once(child, "spawn");
+  child.stdin.on("error", () => undefined);
+  const complaints = text(child.stderr);
+  return () => {
+    child.stdin.end(`${lines.join("\n")}\n`);
+    return complaints;
+  };
+}
+
+export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices, routes }: BondSetup): readonly string[] {
+  const [own] = devices;
+  if (own === undefined) throw new Error(`${bond} does not exist`);
+  // The first port becomes the active one, before the primary can be named.
+  const ordered = ports.toSorted((a, b) => Number(b === primary) - Number(a === primary));
+  const names = devices.map(({ ifname }) => ifname);
+  return [
+    `link set dev ${bond} down`,
+    ...ports.flatMap((port) => [`link set dev ${port} nomaster`, `link set dev ${port} down`]),
+    `link set dev ${bond} type bond mode ${mode}`,
+    // A bond that has lost its last port draws a new address.
+    `link set dev ${bond} address ${own.address}`,
+    ...ordered.map((port) => `link set dev ${port} master ${bond}`),
+    ...(mode === "active-backup" && primary !== null ? [`link set dev ${bond} type bond primary ${primary}`] : []),
+    `link set dev ${bond} up`,
+    // A device that goes down keeps its IPv4 addresses, and loses those of IPv6 and all routes.
+    ...devices.flatMap(({ ifname, addr_info }) =>
+      addr_info
+        .filter(({ family, scope, dynamic }) => family === "inet6" && scope === "global" && dynamic !== true)
+        .map(({ local, prefixlen }) => `address replace ${local}/${prefixlen} dev ${ifname} nodad`),
+    ),
+    ...routeLines(routes[4], names),
+    ...routeLines(routes[6].replaceAll(/^default /gm, "::/0 "), names),
+  ];
+}
+
+/** The kernel and routing daemons put back their own. A route with a gateway follows the one that leads to the gateway. */
+const routeLines = (table: string, devices: readonly string[]): readonly string[] =>
+  table
+    .split("\n")
+    .map((line) => `${line.replaceAll(/[\\\s]+/g, " ").trim()} `)
+    .filter((line) => devices.some((name) => line.includes(` dev ${name} `)) && !/ proto (?!static |dhcp |boot )/.test(line))
+    .map((line) => `route append ${line.replaceAll(/ (?:linkdown|dead|(?:rt_)?(?:offload|trap)|expires \S+)(?= )/g, "").trim()}`)
+    .toSorted((a, b) => Number(a.includes(" via ")) - Number(b.includes(" via ")));

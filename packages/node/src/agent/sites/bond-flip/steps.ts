@@ -1,0 +1,142 @@
+/** The agent's part in a flip: it checks the host, keeps the trial's process running, passes the cluster's orders on, and reports its note. */
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { FlipOrder, StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { Step, StepContext, StepHandler, StepResult } from "../../maintenance/operation/handler.ts";
+import { pause } from "../../maintenance/operation/pause.ts";
+import type { AgentPorts } from "../../ports.ts";
+import { isUnclosed, type FlipCommand, type FlipNote } from "./note.ts";
+
+export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
+  /** Aborted when the agent stops. */
+  readonly signal: AbortSignal;
+  readonly readNote: () => Promise<FlipNote | null>;
+  readonly saveNote: (note: FlipNote) => Promise<void>;
+  readonly command: (operation: string, command: FlipCommand) => Promise<void>;
+  /** Does nothing while the trial's process runs. */
+  readonly startTrial: () => Promise<void>;
+  readonly killTrial: () => Promise<void>;
+  /** Changes nothing. Throws why this host cannot flip the bond, or could not keep the new mode. */
+  readonly inspect: (order: FlipOrder) => Promise<Pick<FlipNote, "oldPrimary" | "files"> & { readonly facts: StageFacts }>;
+  /** Why a replicated volume of this host is not up to date at both ends, or null. */
+  readonly replicationFault: () => Promise<string | null>;
+}
+
+/** A string is what the step waits for. */
+type ResultOf = (note: FlipNote) => StepResult | string | Promise<StepResult | string>;
+
+const [pollMs, superviseMs] = [200, 2_000];
+const done: StepResult = { outcome: "done" };
+const failed = (why: string): StepResult => ({ outcome: "failed", why });
+
+export class FlipSteps implements StepHandler<FlipOrder> {
+  readonly #p: FlipPorts;
+  /** Two starts at once could make two processes, and a start must not come between a kill and the next note. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #isSupervising = false;
+
+  constructor(p: FlipPorts) {
+    this.#p = p;
+    void this.#supervise();
+  }
+
+  async run(step: Step<FlipOrder>, context: StepContext): Promise<StepResult> {
+    const follow = (command: FlipCommand | null, resultOf: ResultOf) =>
+      this.#follow(step.operation, command, context, resultOf);
+    switch (step.step) {
+      case "stage":
+        return { ...done, facts: (await this.#inspect(step.order)).facts };
+      case "arm":
+        await this.#inTurn(() => this.#arm(step));
+        void this.#supervise();
+        return follow(null, (note) => failureOf(note) ?? (note.phase === "staged" ? "it probes the other end" : done));
+      case "flip":
+        return follow("flip", async (note) => failureOf(note) ?? (await this.#verdictOnTrial(note)));
+      case "confirm":
+        // The participant must not take this for the outcome: the coordinator's timer may have fired.
+        return step.order.role === "participant" ? done : follow("confirm", confirmation);
+      case "persist":
+        return follow("confirm", confirmation);
+      case "revert":
+        return (await this.#p.readNote())?.operation === step.operation ? follow("revert", reversal) : done;
+      default:
+        return failed(`its agent does not know the step ${step.step}; upgrade it`);
+    }
+  }
+
+  /** Passes the command on, and reads the note until `resultOf` has a result. A fault of the disk ends nothing. */
+  async #follow(
+    operation: string,
+    command: FlipCommand | null,
+    { signal, report }: StepContext,
+    resultOf: ResultOf,
+  ): Promise<StepResult> {
+    let [unsent, reported] = [command, ""];
+    const poll = async (): Promise<StepResult | string> => {
+      if (unsent !== null) await this.#p.command(operation, unsent);
+      unsent = null;
+      const note = await this.#p.readNote();
+      return note?.operation === operation ? resultOf(note) : failed("its note of the flip is gone");
+    };
+    for (; ; await pause(this.#p.clock, pollMs, signal)) {
+      const result = await poll().catch(errorText);
+      if (typeof result !== "string") return result;
+      if (result !== reported) report({ why: (reported = result) });
+    }
+  }
+
+  async #inspect(order: FlipOrder): ReturnType<FlipPorts["inspect"]> {
+    const note = await this.#p.readNote();
+    // A participant may wait for ever for a coordinator that was replaced. Its files and its mode are checked like any others.
+    if (note !== null && !note.isSettled && !(note.phase === "verified" && note.order.role === "participant"))
+      throw new Error(`the flip ${note.operation} has not ended on its host`);
+    const [found, fault] = [await this.#p.inspect(order), await this.#p.replicationFault()];
+    if (fault !== null) throw new Error(fault);
+    return found;
+  }
+
+  /** The stage may lie days back, so its checks are repeated. */
+  async #arm({ operation, order }: Step<FlipOrder>): Promise<void> {
+    if ((await this.#p.readNote())?.operation === operation) return;
+    await this.#p.killTrial();
+    const { oldPrimary, files } = await this.#inspect(order);
+    const start = { phase: "staged", hasTried: false, why: "", isSettled: false, isClosed: false } as const;
+    await this.#p.saveNote({ operation, order, boot: this.#p.boot, oldPrimary, files, ...start });
+    await this.#p.startTrial();
+  }
+
+  async #verdictOnTrial({ phase, probe }: FlipNote): Promise<StepResult | string> {
+    if (phase !== "verified") return "it flips, and tests the link";
+    return (await this.#p.replicationFault()) ?? { ...done, facts: probe };
+  }
+
+  /** Needs no member: after a reboot the way to the members may lead over the bond. */
+  async #supervise(): Promise<void> {
+    if (this.#isSupervising) return;
+    this.#isSupervising = true;
+    const keepRunning = async (): Promise<void> => {
+      if (isUnclosed(await this.#p.readNote())) await this.#p.startTrial();
+      else this.#isSupervising = false;
+    };
+    while (!this.#p.signal.aborted) {
+      await this.#inTurn(keepRunning).catch((error: unknown) => this.#p.log.warn("bond-flip-stuck", { why: errorText(error) }));
+      if (!(this.#isSupervising as boolean)) return;
+      await pause(this.#p.clock, superviseMs, this.#p.signal).catch(() => undefined);
+    }
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const ended = this.#turn.then(work);
+    this.#turn = ended.catch(() => undefined);
+    return ended;
+  }
+}
+
+const failureOf = ({ phase, why }: FlipNote): StepResult | null => (phase === "reverted" ? failed(why) : null);
+
+const confirmation = (note: FlipNote): StepResult | string =>
+  failureOf(note) ?? (note.isSettled ? done : note.obstacle || "it writes the mode to its disk");
+
+function reversal({ phase, isSettled, obstacle }: FlipNote): StepResult | string {
+  if (phase === "flipped") return failed("it was confirmed in time after all, so both ends take the new mode");
+  return isSettled ? done : obstacle || "it goes back";
+}

@@ -1,0 +1,267 @@
+/**
+ * One end of a flip, in a process that outlives the agent (docs/internals/sites/bond-flip.md).
+ *
+ * Invariant: the flip stands if and only if the coordinator's note says `flipped`. The coordinator writes that only after the cluster has
+ * confirmed, and otherwise goes back: by its timer, and at any restart. A participant that has verified can no longer decide alone. It goes
+ * back too when the link fails, but then tries both modes in turn until it has learned the outcome. The coordinator keeps one mode, so
+ * they meet.
+ */
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { armWithinMs, bondFault, type BondLink, type FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { AgentPorts } from "../../ports.ts";
+import type { FlipCommand, FlipNote } from "./note.ts";
+import { Peer, type EndState, type PeerSocket } from "./peer.ts";
+
+export interface TrialPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
+  readonly socket: PeerSocket;
+  readonly readNote: () => Promise<FlipNote | null>;
+  readonly saveNote: (note: FlipNote) => Promise<void>;
+  /** The newest that the agent has passed on. */
+  readonly command: () => FlipCommand | null;
+  readonly readBond: () => Promise<BondLink | null>;
+  /** Does all that can be done ahead, and returns the function that changes the running mode. */
+  readonly prepare: (mode: FlipMode, primary: string | null) => Promise<() => Promise<void>>;
+  /** Null removes the file. */
+  readonly writeFile: (path: string, text: string | null) => Promise<void>;
+}
+
+type Outcome = Pick<FlipNote, "why"> & { readonly phase: "flipped" | "reverted" };
+
+const [tickMs, beatMs, idleMs, countdownMs] = [50, 250, 1_000, 500];
+/** How long a settled end waits for a peer whose kernel answers without its process. The participant may still need the coordinator. */
+const patienceMs = { coordinator: 86_400_000, participant: 60_000 };
+const reverted = (why: string): Outcome => ({ phase: "reverted", why });
+
+export class Trial {
+  readonly #p: TrialPorts;
+  readonly #peer: Peer;
+  #note: FlipNote;
+  #state: EndState;
+  #writes: Promise<unknown> = Promise.resolve();
+  #flipAt = Infinity;
+  #switchedAt: number;
+  /** The mode that this process has set last. */
+  #setMode: FlipMode | null = null;
+
+  constructor(note: FlipNote, p: TrialPorts) {
+    [this.#p, this.#note, this.#switchedAt] = [p, note, p.clock.now()];
+    this.#state = note.phase === "trial" ? "switching" : note.phase;
+    this.#peer = new Peer(p.socket, p.clock, note.operation);
+  }
+
+  /** Resolves when the end is settled, and its peer needs it no more. */
+  async run(): Promise<void> {
+    void this.#beat();
+    if (!this.#note.isSettled) await this.#settle(await this.#decide());
+    await this.#outlastPeer();
+    await this.#retry(() => this.#save({ isClosed: true }));
+    for (let left = 10; left > 0; left--) await this.#sleep(tickMs).then(() => this.#tell());
+  }
+
+  async #decide(): Promise<Outcome> {
+    const { phase, why, boot, order } = this.#note;
+    if (phase === "flipped" || phase === "reverted") return { phase, why };
+    if (phase === "verified" && order.role === "participant") return this.#learnOutcome();
+    if (boot !== this.#p.boot) return reverted("its host has rebooted before the flip was confirmed");
+    if (this.#note.hasTried) return reverted("the flip's process was killed before the flip was confirmed");
+    try {
+      await this.#arm();
+      await this.#flip();
+      const deadline = this.#now + order.confirmWithinMs;
+      await this.#verify(deadline);
+      if (order.role === "coordinator") return await this.#commit(deadline);
+    } catch (error) {
+      return reverted(errorText(error));
+    }
+    return this.#learnOutcome();
+  }
+
+  async #arm(): Promise<void> {
+    const { from, bond } = this.#note.order;
+    await this.#until("the other end did not answer over the bond", this.#now + armWithinMs, () => this.#peer.status !== null);
+    const loss = await this.#probe();
+    if (loss !== null) throw new Error(`in the mode ${from}, ${bond} ${loss}`);
+    await this.#save({ phase: "armed" });
+    this.#state = "armed";
+    await this.#until("no order to flip has come", this.#now + armWithinMs, () => this.#p.command() !== null);
+  }
+
+  /** Neither end flips before it has heard that the other has its order. */
+  async #flip(): Promise<void> {
+    const [{ to, primary, role }, peer, deadline] = [this.#note.order, this.#peer, this.#now + armWithinMs];
+    await this.#save({ phase: "trial", hasTried: true });
+    const apply = await this.#p.prepare(to, primary);
+    this.#state = "ready";
+    if (role === "coordinator") {
+      await this.#until("the other end did not get ready", deadline, () => peer.is("ready") && this.#silenceMs < idleMs);
+      this.#flipAt = this.#now + countdownMs;
+    } else await this.#until("the other end did not get ready", deadline, () => peer.flipAt < Infinity);
+    const leftMs = (): number => (role === "coordinator" ? this.#flipAt : peer.flipAt) - this.#now;
+    while (leftMs() > 0) {
+      this.#tell();
+      await this.#sleep(Math.min(tickMs, leftMs()));
+    }
+    this.#state = "switching";
+    await this.#switch(to, apply);
+  }
+
+  async #verify(deadline: number): Promise<void> {
+    const { bond, to, ports, linkTimeoutMs } = this.#note.order;
+    const linkDeadline = Math.min(deadline, this.#now + linkTimeoutMs);
+    const findFault = async () => bondFault(await this.#p.readBond(), to, ports);
+    for (let fault = await findFault(); fault !== null; fault = await findFault())
+      await this.#tick(`after the flip ${bond} ${fault}`, linkDeadline);
+    this.#state = "probing";
+    this.#tell();
+    await this.#until("the other end was not heard in the new mode", linkDeadline, () => this.#peer.is("probing", "verified"));
+    const loss = await this.#probe();
+    if (loss !== null) throw new Error(`in the mode ${to}, ${bond} ${loss}`);
+    this.#state = "verified";
+    // From here on the agent may report it, although the write has not returned.
+    this.#record({ phase: "verified" });
+  }
+
+  async #commit(deadline: number): Promise<Outcome> {
+    const { bond, to, ports, linkTimeoutMs, confirmWithinMs } = this.#note.order;
+    while (this.#p.command() !== "confirm") {
+      if (this.#silenceMs > linkTimeoutMs) throw new Error("the other end has fallen silent in the new mode");
+      await this.#tick(`no confirmation has come within ${confirmWithinMs / 1_000} s`, deadline);
+    }
+    const fault = bondFault(await this.#p.readBond(), to, ports);
+    if (fault !== null) throw new Error(`at the confirmation ${bond} ${fault}`);
+    for (const { path, after } of this.#note.files) await this.#p.writeFile(path, after);
+    await this.#save({ phase: "flipped" }).catch(async (error: unknown) => {
+      // A write can fail after it has taken effect, and a restart would then follow it.
+      if ((await this.#p.readNote())?.phase !== "flipped") throw error;
+    });
+    return { phase: "flipped", why: "" };
+  }
+
+  async #learnOutcome(): Promise<Outcome> {
+    const [{ from, to, linkTimeoutMs }, peer] = [this.#note.order, this.#peer];
+    for (let switches = 0; ; await this.#sleep(switches === 0 ? tickMs : beatMs)) {
+      if (this.#p.command() === "confirm" || peer.is("flipped")) return { phase: "flipped", why: "" };
+      if (this.#p.command() === "revert" || peer.is("reverted")) return reverted("the flip was not confirmed");
+      // Once it has gone back, it stays in a mode in which the peer's kernel answers: there it will hear the peer's process too.
+      const hasGoneBack = switches > 0 || this.#setMode === null;
+      const quietMs = Math.min(this.#silenceMs, hasGoneBack ? this.#now - peer.refusedAt : Infinity);
+      // Each change of the mode interrupts the bond, and the peer may be away for days.
+      if (quietMs <= linkTimeoutMs * Math.min(8, 1 + Math.floor(switches / 8))) continue;
+      const mode = (await this.#p.readBond().catch(() => null))?.mode === from ? to : from;
+      switches++;
+      await this.#switch(mode).catch((error: unknown) => this.#p.log.warn("bond-not-switched", { why: errorText(error) }));
+    }
+  }
+
+  /** The running mode comes first, because a full or hanging disk must not hold up the way back. */
+  async #settle(outcome: Outcome): Promise<void> {
+    const { order, files, hasTried } = this.#note;
+    const [isFlipped, mode] = [outcome.phase === "flipped", outcome.phase === "flipped" ? order.to : order.from];
+    this.#p.log.info("bond-flip-decided", outcome);
+    this.#state = outcome.phase;
+    this.#record(outcome);
+    // The peer should go back at the same moment, and may not hear this end afterwards.
+    for (let left = 4; left > 0; left--) this.#tell();
+    await this.#retry(async () => {
+      const isMode = async () => (await this.#p.readBond())?.mode === mode;
+      // A change that has failed half-way leaves the mode, and may have taken the ports.
+      if (hasTried && (!(await isMode()) || (this.#setMode ?? mode) !== mode)) await this.#switch(mode);
+      if (hasTried && !(await isMode())) throw new Error(`${order.bond} does not take the mode ${mode}`);
+      if (isFlipped || (hasTried && order.role === "coordinator"))
+        for (const { path, before, after } of files) await this.#p.writeFile(path, isFlipped ? after : before);
+      await this.#save({ isSettled: true, obstacle: "" });
+    });
+  }
+
+  async #outlastPeer(): Promise<void> {
+    const [{ hasTried, order }, peer] = [this.#note, this.#peer];
+    const isNeeded = (): boolean => peer.status?.[order.role === "coordinator" ? "isSettled" : "isClosed"] !== true;
+    for (let refusedMs = 0; hasTried && isNeeded() && refusedMs < patienceMs[order.role]; await this.#sleep(beatMs))
+      refusedMs = this.#now - peer.refusedAt < 10 * idleMs ? refusedMs + beatMs : 0;
+  }
+
+  async #switch(mode: FlipMode, prepared?: () => Promise<void>): Promise<void> {
+    const { order, oldPrimary } = this.#note;
+    this.#setMode = mode;
+    try {
+      await (prepared ?? (await this.#p.prepare(mode, mode === order.to ? order.primary : oldPrimary)))();
+      this.#p.log.info("bond-switched", { bond: order.bond, mode });
+    } finally {
+      this.#switchedAt = this.#now;
+    }
+  }
+
+  /** Null if few enough packets are lost. It tries twice, because a port can have its link a moment before it carries packets. */
+  async #probe(mayRepeat = true): Promise<string | null> {
+    const probe = await this.#peer.probe((ms) => this.#tick("", Infinity, ms));
+    this.#note = { ...this.#note, probe };
+    const { sent, lost } = probe;
+    if (100 * lost <= this.#note.order.maxLossPercent * sent) return null;
+    return mayRepeat ? this.#probe(false) : `has lost ${lost} of ${sent} packets`;
+  }
+
+  async #until(otherwise: string, deadline: number, isSo: () => boolean): Promise<void> {
+    do await this.#tick(otherwise, deadline);
+    while (!isSo());
+  }
+
+  /** Lets a moment pass, and throws if the flip is off. */
+  async #tick(otherwise: string, deadline: number, ms = tickMs): Promise<void> {
+    await this.#sleep(ms);
+    if (this.#p.command() === "revert") throw new Error("the cluster has called the flip off");
+    if (this.#peer.is("reverted")) throw new Error("the other end has gone back");
+    if (this.#now >= deadline) throw new Error(otherwise);
+  }
+
+  /** Takes effect, also for the peer, once it is on the disk. */
+  #save(change: Partial<FlipNote>): Promise<void> {
+    const saved = this.#writes.then(async () => {
+      await this.#p.saveNote({ ...this.#note, ...change });
+      this.#note = { ...this.#note, ...change };
+    });
+    this.#writes = saved.catch(() => undefined);
+    return saved;
+  }
+
+  /** Takes effect at once, and reaches the disk when it can. */
+  #record(change: Partial<FlipNote>): void {
+    this.#note = { ...this.#note, ...change };
+    void this.#retry(() => this.#save({}));
+  }
+
+  async #retry(work: () => Promise<void>): Promise<void> {
+    for (let failures = 0; ; failures++) {
+      try {
+        return await work();
+      } catch (error) {
+        this.#p.log.warn("bond-flip-stuck", { why: errorText(error) });
+        this.#save({ obstacle: errorText(error) }).catch(() => undefined);
+        await this.#sleep(backoffMs(idleMs, failures, 30_000));
+      }
+    }
+  }
+
+  async #beat(): Promise<void> {
+    for (; !this.#note.isClosed; await this.#sleep(beatMs)) this.#tell();
+  }
+
+  #tell(): void {
+    const { isSettled, isClosed } = this.#note;
+    // A participant that has missed the countdown flips as soon as it hears that the moment has passed.
+    const countdown = this.#flipAt < Infinity && { flipInMs: Math.round(this.#flipAt - this.#now) };
+    this.#peer.tell({ state: this.#state, isSettled, isClosed, ...countdown });
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#p.clock.after(ms, resolve));
+  }
+
+  get #now(): number {
+    return this.#p.clock.now();
+  }
+
+  get #silenceMs(): number {
+    return this.#now - Math.max(this.#peer.heardAt, this.#switchedAt);
+  }
+}
