@@ -6,6 +6,7 @@ import { vmMigration } from "./migration/kind.ts";
 import { migration } from "./migration/nouns.ts";
 import { rosterRoutes } from "./nodes/routes.ts";
 import type { DomainWithKinds } from "./operation/kind.ts";
+import { protection } from "./protection/protection.ts";
 import { nodeReboot, reboot } from "./reboot/nouns.ts";
 import { restart, restartRules } from "./restart/kind.ts";
 import { rolloutKind } from "./rollout/kind.ts";
@@ -14,7 +15,7 @@ import { volumeMigration } from "./volume-migration/kind.ts";
 import { volumeMigrationNoun } from "./volume-migration/nouns.ts";
 
 export const maintenanceDomain: DomainWithKinds = {
-  nouns: [reboot, nodeReboot, disruption, migration, ...rolloutNouns, volumeMigrationNoun],
+  nouns: [reboot, nodeReboot, disruption, protection, migration, ...rolloutNouns, volumeMigrationNoun],
   routes: [rosterRoutes, agentUpgradeRoutes],
   operationKinds: [
     rolloutKind,

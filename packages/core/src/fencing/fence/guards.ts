@@ -17,6 +17,7 @@ import type { Duty } from "../../cluster/member/transitions.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { poolAmong, poolOf, poolRules, selectingPools } from "../../workloads/pool/state.ts";
 import { isTakenDown } from "../../maintenance/operation/state.ts";
+import { whyProtected } from "../../maintenance/protection/state.ts";
 import { powers } from "../power/state.ts";
 import type { Cause } from "./events.ts";
 import { isFencedOff, isProven, type FenceRow } from "./state.ts";
@@ -77,6 +78,8 @@ export class Guards {
     if (heardIn !== undefined && heardIn !== currentGeneration(this.#world)?.generation)
       return { hold: "recovery", evidence: "it has not spoken since the recovery, and may serve the cluster before" };
     if (isDrained(agent.duty)) return { hold: "maintenance", evidence: "it is being drained for maintenance" };
+    const protection = whyProtected(this.#world, node);
+    if (protection !== null) return { hold: "maintenance", evidence: protection };
     const [staying] = this.#world.by(placements, "staying", node);
     if (staying !== undefined) return { hold: "stay", evidence: `it runs ${staying.row.workload}, which stays there` };
     return this.#pool(poolOf(this.#world, agent.profile));

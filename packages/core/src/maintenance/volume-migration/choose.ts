@@ -1,4 +1,5 @@
 /** The start of a volume's migration: the request, and the auction that finds its target. */
+import { whyProtected } from "../protection/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -115,7 +116,7 @@ const lackIn = (answer: unknown, needs: readonly string[]): string | null =>
   isBidAnswer(answer) ? (needs.flatMap((need) => answer.lacks[need] ?? [])[0] ?? null) : "it does not answer";
 
 function scoreOrLack(world: World, { plan, needs, reservation }: MoveLot, node: string, answer: unknown): number | string {
-  const [candidate, lack] = [findCandidate(world, node), whyNotTarget(world, plan, node) ?? lackIn(answer, needs)];
+  const [candidate, lack] = [findCandidate(world, node), whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? lackIn(answer, needs)];
   if (lack !== null || candidate === undefined || !isBidAnswer(answer)) return lack ?? "it has left the cluster";
   if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node))) return "it has not yet deleted an earlier copy";
   const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);

@@ -3,6 +3,7 @@
  * not hold. Its steps give no orders. They follow the migration's row, which both nodes see, and which outlasts the operation.
  */
 import * as Schema from "effect/Schema";
+import { whyProtected } from "../protection/state.ts";
 import { listOf, NodeName, text } from "../../kernel/fields.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
@@ -31,6 +32,8 @@ const isAwaited = (world: World, row: VolumeMigrationRow, role: MoveRole): boole
 
 /** A job that works on one of the volumes, or a node that deletes an earlier copy. A job that is queued waits for the migration. */
 export function whyWait(world: World, spec: MoveSpec): string | null {
+  const protection = whyProtected(world, spec.from) ?? whyProtected(world, spec.request.to ?? spec.from);
+  if (protection !== null) return protection;
   const job = spec.volumes.flatMap((id) => world.by(volumeJobs, "volume", id)).find(({ row }) => row.order !== null);
   if (job !== undefined) return `the ${job.row.task.kind} ${job.id} comes first`;
   const earlier = spec.volumes.flatMap((id) => world.by(volumeMigrations, "volume", id));

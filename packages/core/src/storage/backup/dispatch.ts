@@ -9,6 +9,7 @@ import { computeScore, noBidText } from "../../workloads/bid/score.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { whyProtected } from "../../maintenance/protection/state.ts";
 import { isOpen, migrations } from "../../workloads/migration/state.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
 import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
@@ -52,6 +53,8 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   if (migration !== undefined) return { waits: `migration ${migration.id} comes first` };
   const home = world.get(volumes, volume)?.row.node;
   const asked = task.kind === "restore" ? task.node : undefined;
+  const protection = whyProtected(world, asked ?? home ?? "");
+  if (protection !== null) return { waits: protection };
   if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
     return { waits: `${volume} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
@@ -167,6 +170,8 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   const why = ineligibility(candidate, constraints);
   if (why !== null) return `it cannot run the workload (${why})`;
   if (isTooOld(world, node)) return "its agent is older than 0.4.0";
+  const protection = whyProtected(world, node);
+  if (protection !== null) return protection;
   const kept = world.by(volumeMigrations, "volume", job.row.volume).find(({ row }) => row.source.node === node);
   if (kept !== undefined && job.row.task.kind === "restore")
     return `it keeps its copy from migration ${kept.id}; delete that first`;

@@ -7,6 +7,7 @@ import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing, operations, targets } from "../../maintenance/operation/state.ts";
+import { whyProtected } from "../../maintenance/protection/state.ts";
 import { catalogs } from "../../storage/backup/state.ts";
 import { formatSnapshotRemoval, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { spareCopyHolders } from "../../storage/migration/state.ts";
@@ -107,6 +108,8 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   const reason = candidate === undefined ? "duty" : ineligibilityForNew(candidate, workload.row.spec.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
   if (agentLevelOf(world, node) < 6) return `the agent of ${node} is older than 0.6.0`;
+  const protection = whyProtected(world, node);
+  if (protection !== null) return protection;
   const router = staleRouterTo(world, node);
   if (router !== undefined) return `the lost node ${router} may still route to the address of ${node}`;
   if (spareHolders(world, "instance", instanceOf(source.id)).includes(node))
@@ -127,6 +130,8 @@ export const volumeRoomOf = (world: World, source: PlacementRow): Reservation =>
 
 /** Why no further migration may leave the node now, or null. `counted`: all that were asked for, or only those that have begun. */
 export function whyNoTurn(world: World, node: string, counted: "requested" | "begun"): string | null {
+  const protection = whyProtected(world, node);
+  if (protection !== null) return protection;
   const sources = world
     .by(operations, "is", "open")
     .flatMap(({ id, row }) => (row.kind === migrationKind ? world.by(targets, "operation", id) : []))

@@ -3,6 +3,7 @@
  * event of a node's fence, such as that it opens or closes. A level is one method of fencing: a switch that cuts the power, or the wait for
  * the end of a lease.
  */
+import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { beatMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/internal/fencing/fence/commands";
@@ -34,7 +35,7 @@ const pauseMsPerFence = 2;
 
 export const fenceController = (ports: FencePorts): NodeController => ({
   name: "fences",
-  watches: [fences, fencings, agents, members, cloudInstances, placements, pools, powers].map(({ name }) => name),
+  watches: [fences, fencings, agents, members, cloudInstances, placements, pools, powers, protections].map(({ name }) => name),
   gapMs: 100,
   start: (context) => new Fencer(context, ports),
 });
@@ -83,7 +84,7 @@ class Fencer implements Reconciler {
 
   #concerned(wakeup: Wakeup): readonly string[] {
     const { world, wakeIn } = this.#context;
-    const nodes = new Set([fences, fencings, agents, members].flatMap(({ name }) => changedIds(wakeup, name)));
+    const nodes = new Set([fences, fencings, agents, members, protections].flatMap(({ name }) => changedIds(wakeup, name)));
     if (wakeup.sweep)
       for (const { id } of [
         ...world.all(fences),

@@ -1,4 +1,5 @@
 /** The leader's controller of jobs on volumes: it takes their steps, keeps their schedules, and asks for bids where a job needs a node. */
+import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { bidTopic, bidVersion, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { fences } from "@aether/core/internal/fencing/fence/state";
@@ -28,7 +29,7 @@ const askingMax = 8;
 
 export const volumeJobController = (ports: AuctionPorts): NodeController => ({
   name: "volume-jobs",
-  watches: [volumeJobs, catalogs, volumes, workloads, placements, agents, fences, generations, migrations, siteProfiles].map(
+  watches: [volumeJobs, catalogs, volumes, workloads, placements, agents, fences, generations, migrations, siteProfiles, protections].map(
     ({ name }) => name,
   ),
   start: (context) => new VolumeJobs(context, ports),
@@ -98,7 +99,7 @@ class VolumeJobs implements Reconciler {
       ].toSorted();
     // Any job may wait for a node, or for another job's end.
     const hasEnded = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.endedAt != null);
-    const mayUnblockJobs = hasEnded || [agents, fences, migrations].some((table) => changed(table).length > 0);
+    const mayUnblockJobs = hasEnded || [agents, fences, migrations, protections].some((table) => changed(table).length > 0);
     return [
       ...changed(volumes),
       ...changed(catalogs),

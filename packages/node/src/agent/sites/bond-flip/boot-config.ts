@@ -2,7 +2,7 @@
  * The files from which a host makes its bond at the next boot. A flip adds a file that overrides the mode, and edits none of the host's:
  * see "drop-in" in systemd.netdev(5), and netplan-generate(8) for the order of netplan's files.
  */
-import { chmod, mkdir, rm } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { listFolder, readIfThere, syncFolder, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { FlipOrder, StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
@@ -50,9 +50,8 @@ export async function planBootConfig(root: string, wanted: Wanted): Promise<Boot
 export async function writeConfigFile(path: string, text: string | null): Promise<void> {
   if ((await readIfThere(path)) === text) return;
   if (text === null) return rm(path).then(() => syncFolder(dirname(path)));
-  // systemd-networkd is not root, and netplan warns of files that others can read.
+  // systemd-networkd is not root, so the folder is open to all. netplan warns of files that others can read.
   await mkdir(dirname(path), { recursive: true });
-  await chmod(dirname(path), 0o755);
   await writeDurably(path, text, path.endsWith(".yaml") ? 0o600 : 0o644);
   await syncFolder(dirname(dirname(path)));
 }

@@ -1,0 +1,15 @@
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Timestamp } from "../../kernel/fields.ts";
+import { OperationId } from "../operation/events.ts";
+
+/** The id is the node's name. A second one moves the end. */
+export const ProtectionBegun = defineEvent({
+  type: "ProtectionBegun",
+  v: 1,
+  level: 6,
+  fields: { operation: OperationId, until: Timestamp },
+});
+export const ProtectionEnded = defineEvent({ type: "ProtectionEnded", v: 1, level: 6, fields: {} });
+
+export const protectionEvents = [ProtectionBegun, ProtectionEnded];
+export type ProtectionEvent = EventOf<(typeof protectionEvents)[number]>;

@@ -1,0 +1,31 @@
+import * as Schema from "effect/Schema";
+import { Reason } from "../../cluster/agent/events.ts";
+import { defineCommand } from "../../kernel/define.ts";
+import { between, listOf, matching, NodeName } from "../../kernel/fields.ts";
+import { Digest, OperationId } from "../../maintenance/operation/events.ts";
+import { Policy } from "../../maintenance/operation/policy.ts";
+import { flipModes } from "./protocol.ts";
+
+/** Narrower than what Linux allows, because the name goes into commands for `ip` and into files. */
+export const DeviceName = matching(/^\w[\w.-]{0,14}$/, "the name of a network device, such as bond0");
+export const FlipMode = Schema.Literals(flipModes).annotate({ expected: flipModes.join(", ") });
+
+export const flipRequestFields = {
+  bond: DeviceName,
+  to: FlipMode,
+  /** Default: the two nodes that have the bond. */
+  nodes: Schema.optional(listOf(NodeName, 2)),
+  /** For active-backup: the port of each node, or one name for both. Default: the first by name. */
+  primary: Schema.optional(listOf(DeviceName, 2)),
+  udpPort: Schema.optional(between(1, 65_535)),
+  confirmWithinMs: Schema.optional(between(10_000, 900_000)),
+  linkTimeoutMs: Schema.optional(between(1_000, 120_000)),
+  windows: Schema.optional(Policy.fields.windows),
+};
+export const FlipRequest = Schema.Struct(flipRequestFields);
+export type FlipRequest = typeof FlipRequest.Type;
+
+export const startFields = { ...flipRequestFields, digest: Digest, reason: Schema.optional(Reason) };
+
+/** The id is that of the operation. Quoting the digest is the first of two approvals. */
+export const FlipBond = defineCommand({ type: "FlipBond", roles: ["operator"], id: OperationId, fields: startFields });
