@@ -16,6 +16,10 @@ if (args[0] === "agent") {
   becomeAgentProgram(import.meta.filename, args);
   process.exit(await (await import("./daemon/agent-main.ts")).agentMain(args.slice(1), process.env));
 }
+if (args[0] === "bond-trial") {
+  await (await import("./agent/sites/bond-flip/real-host.ts")).runTrial(args[1] ?? ".");
+  process.exit(0);
+}
 if (args[0] === "bundle") {
   const { bundleMain, stopSignal } = await import("./daemon/bundle-main.ts");
   process.exitCode = await bundleMain(args.slice(1), process.env, stopSignal());

@@ -7,7 +7,8 @@ import { Policy } from "../../maintenance/operation/policy.ts";
 import { flipModes } from "./protocol.ts";
 
 /** Narrower than what Linux allows, because the name goes into commands for `ip` and into files. */
-export const DeviceName = matching(/^\w[\w.-]{0,14}$/, "the name of a network device, such as bond0");
+export const deviceNamePattern = /^\w[\w.-]{0,14}$/;
+export const DeviceName = matching(deviceNamePattern, "the name of a network device, such as bond0");
 export const FlipMode = Schema.Literals(flipModes).annotate({ expected: flipModes.join(", ") });
 
 export const flipRequestFields = {

@@ -70,7 +70,7 @@ const arm: Step<FlipSpec> = {
   order,
   begin(context) {
     const { world, spec, now } = context;
-    const obstacle = findObstacle(world, spec, now);
+    const obstacle = findObstacle(world, spec);
     if (obstacle !== null) return obstacle.isUnknown ? waiting(obstacle.why) : failed(obstacle.why);
     if (findPath(context) === null) return failed(`the two ends have no subnet in common on ${spec.bond}`);
     const work = findOtherWork(world, spec, now);

@@ -14,3 +14,12 @@ export const FlipSpec = Schema.Struct({
   maxLossPercent: Schema.Number,
 });
 export type FlipSpec = typeof FlipSpec.Type;
+
+export const FlipPlan = Schema.Struct({
+  ...FlipSpec.fields,
+  digest: Schema.String,
+  windows: Schema.Array(Schema.String),
+  /** Other work that the flip would now wait for. */
+  waitsFor: Schema.NullOr(Schema.String),
+});
+export type FlipPlan = typeof FlipPlan.Type;

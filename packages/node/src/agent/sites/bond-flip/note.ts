@@ -1,9 +1,11 @@
 /** What an end keeps on its disk of its latest flip. The agent writes the first one; from then on only the trial's process writes it. */
+import { join } from "node:path";
+import { readIfThere, writePrivateFile } from "@aether/cloud/internal/local/durable-file";
 import type { FlipOrder, ProbeFacts } from "@aether/core/internal/sites/bond-flip/protocol";
 
 /** Below the agent's data folder. */
 export const flipFolder = "bond-flip";
-export const noteFile = "note.json";
+const noteFile = "note.json";
 
 /** `armed`: the peer answers in the old mode. `trial`: the mode may have changed. `verified`: the new mode works. */
 export type Phase = "staged" | "armed" | "trial" | "verified" | "flipped" | "reverted";
@@ -22,6 +24,8 @@ export interface FlipNote {
   /** The active port of an active-backup bond. Both ends must go back to the same cable, or nothing passes. */
   readonly oldPrimary: string | null;
   readonly files: readonly ConfigFile[];
+  /** The DRBD resources that replicated before the flip, and so must after it. */
+  readonly replicated: readonly string[];
   readonly phase: Phase;
   /** It has reached `trial`. Before that, its peer cannot have verified anything. */
   readonly hasTried: boolean;
@@ -40,3 +44,9 @@ export interface FlipNote {
 export type FlipCommand = "flip" | "confirm" | "revert";
 
 export const isUnclosed = (note: FlipNote | null): note is FlipNote => note !== null && !note.isClosed;
+
+export const readNote = async (folder: string): Promise<FlipNote | null> =>
+  JSON.parse((await readIfThere(join(folder, noteFile))) ?? "null") as FlipNote | null;
+
+export const saveNote = (folder: string, note: FlipNote): Promise<void> =>
+  writePrivateFile(join(folder, noteFile), `${JSON.stringify(note)}\n`);

@@ -1,6 +1,7 @@
 /** The agent's part in a flip: it checks the host, keeps the trial's process running, passes the cluster's orders on, and reports its note. */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { FlipOrder, StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import { isReplicated, replicationFault, type FlipOrder, type StageFacts } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { DrbdDevice } from "@aether/core/internal/sites/facts/events";
 import type { Step, StepContext, StepHandler, StepResult } from "../../maintenance/operation/handler.ts";
 import { pause } from "../../maintenance/operation/pause.ts";
 import type { AgentPorts } from "../../ports.ts";
@@ -17,8 +18,7 @@ export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   readonly killTrial: () => Promise<void>;
   /** Changes nothing. Throws why this host cannot flip the bond, or could not keep the new mode. */
   readonly inspect: (order: FlipOrder) => Promise<Pick<FlipNote, "oldPrimary" | "files"> & { readonly facts: StageFacts }>;
-  /** Why a replicated volume of this host is not up to date at both ends, or null. */
-  readonly replicationFault: () => Promise<string | null>;
+  readonly readDrbd: () => Promise<readonly DrbdDevice[]>;
 }
 
 /** A string is what the step waits for. */
@@ -84,29 +84,30 @@ export class FlipSteps implements StepHandler<FlipOrder> {
     }
   }
 
-  async #inspect(order: FlipOrder): ReturnType<FlipPorts["inspect"]> {
+  async #inspect(order: FlipOrder) {
     const note = await this.#p.readNote();
     // A participant may wait for ever for a coordinator that was replaced. Its files and its mode are checked like any others.
     if (note !== null && !note.isSettled && !(note.phase === "verified" && note.order.role === "participant"))
       throw new Error(`the flip ${note.operation} has not ended on its host`);
-    const [found, fault] = [await this.#p.inspect(order), await this.#p.replicationFault()];
+    const [found, devices] = [await this.#p.inspect(order), await this.#p.readDrbd()];
+    const fault = replicationFault(devices);
     if (fault !== null) throw new Error(fault);
-    return found;
+    return { ...found, replicated: devices.filter(isReplicated).map(({ resource }) => resource) };
   }
 
   /** The stage may lie days back, so its checks are repeated. */
   async #arm({ operation, order }: Step<FlipOrder>): Promise<void> {
     if ((await this.#p.readNote())?.operation === operation) return;
     await this.#p.killTrial();
-    const { oldPrimary, files } = await this.#inspect(order);
+    const { facts: _facts, ...found } = await this.#inspect(order);
     const start = { phase: "staged", hasTried: false, why: "", isSettled: false, isClosed: false } as const;
-    await this.#p.saveNote({ operation, order, boot: this.#p.boot, oldPrimary, files, ...start });
+    await this.#p.saveNote({ operation, order, boot: this.#p.boot, ...found, ...start });
     await this.#p.startTrial();
   }
 
-  async #verdictOnTrial({ phase, probe }: FlipNote): Promise<StepResult | string> {
+  async #verdictOnTrial({ phase, probe, replicated }: FlipNote): Promise<StepResult | string> {
     if (phase !== "verified") return "it flips, and tests the link";
-    return (await this.#p.replicationFault()) ?? { ...done, facts: probe };
+    return replicationFault(await this.#p.readDrbd(), replicated) ?? { ...done, facts: probe };
   }
 
   /** Needs no member: after a reboot the way to the members may lead over the bond. */

@@ -8,7 +8,8 @@
  */
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { armWithinMs, bondFault, type BondLink, type FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import { armWithinMs, bondFault, type FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { Bond } from "@aether/core/internal/sites/facts/events";
 import type { AgentPorts } from "../../ports.ts";
 import type { FlipCommand, FlipNote } from "./note.ts";
 import { Peer, type EndState, type PeerSocket } from "./peer.ts";
@@ -19,7 +20,7 @@ export interface TrialPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   readonly saveNote: (note: FlipNote) => Promise<void>;
   /** The newest that the agent has passed on. */
   readonly command: () => FlipCommand | null;
-  readonly readBond: () => Promise<BondLink | null>;
+  readonly readBond: () => Promise<Bond | null>;
   /** Does all that can be done ahead, and returns the function that changes the running mode. */
   readonly prepare: (mode: FlipMode, primary: string | null) => Promise<() => Promise<void>>;
   /** Null removes the file. */
