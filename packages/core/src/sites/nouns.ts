@@ -1,7 +1,14 @@
 import type { DomainWithKinds } from "../maintenance/operation/kind.ts";
 import { siteProfile } from "./profile/profile.ts";
 import { auditSink } from "./audit-sink/audit-sink.ts";
+import { bondFlip } from "./bond-flip/kind.ts";
+import { flipRules } from "./bond-flip/plan.ts";
+import { bondFlipRoutes } from "./bond-flip/routes.ts";
 import { factsNoun } from "./facts/facts.ts";
 import { siteStatusRoutes } from "./status/routes.ts";
 
-export const sitesDomain: DomainWithKinds = { routes: [siteStatusRoutes], nouns: [factsNoun, auditSink, siteProfile] };
+export const sitesDomain: DomainWithKinds = {
+  routes: [siteStatusRoutes, bondFlipRoutes],
+  nouns: [factsNoun, auditSink, siteProfile],
+  operationKinds: [{ ...bondFlip, rules: flipRules }],
+};

@@ -23,7 +23,10 @@ export const run: Run = (call, shell) => {
     if (isPlan) return printResult(call, shell, plan, formatPlan(plan));
     shell.err(`${formatPlan(plan)}\n`);
     await confirm(shell, `this interrupts ${plan.bond} for a moment`, call.switched("yes") || given !== undefined);
-    const [id, body] = [randomBytes(4).toString("hex"), { ...request, digest: given ?? plan.digest, reason: call.text("reason") }];
+    const [id, body] = [
+      randomBytes(4).toString("hex"),
+      { ...request, digest: given ?? plan.digest, reason: call.text("reason") },
+    ];
     await clientOf(api).bondFlips.start(id, once({ body }));
     const operation = await readOperation(api, id);
     printResult(call, shell, operation, [`bond-flip ${id} is requested`, ...blockerLines(operation)].join("\n"));
@@ -51,7 +54,9 @@ function parseRequest(call: Invocation): FlipRequest {
 const formatPlan = (plan: FlipPlan): string =>
   [
     `${plan.bond}: ${plan.from} -> ${plan.to}`,
-    ...plan.ends.map(({ node, ports, primary }) => `  ${node}: ${ports.join(", ")}${primary === null ? "" : `; primary ${primary}`}`),
+    ...plan.ends.map(
+      ({ node, ports, primary }) => `  ${node}: ${ports.join(", ")}${primary === null ? "" : `; primary ${primary}`}`,
+    ),
     `both ends go back if they have no link for ${spanText(plan.linkTimeoutMs)}, lose more than ${plan.maxLossPercent} % of their packets,`,
     `or are not confirmed within ${spanText(plan.confirmWithinMs)}; they speak at UDP port ${plan.udpPort}`,
     "meanwhile they begin no migration and no job on a volume, and are not fenced for silence",

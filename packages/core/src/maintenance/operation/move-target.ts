@@ -80,7 +80,8 @@ export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
   // Without a current step, a target that has just turned back counts as `done`, so that the first step of its way back begins.
   const isTogether = kind.together === true && target.state === "active" && target.why === "";
   const observe = (step: Step) => (isTogether ? observeTogether(kind, step, context) : step.observe(context));
-  const verdict = (path[at] && observe(path[at])) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
+  const verdict =
+    (path[at] && observe(path[at])) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
   const leaveStep = (isLast: boolean) => (isLast ? finish(pass, target) : beginNext(pass, target, path.slice(at + 1)));
   const next = verdict.is === "done" ? leaveStep(verdict.isLast) : verdict;
   if (next.is === "failed") return failTarget(pass, target, next.why);

@@ -18,7 +18,9 @@ export const companionsOf = ({ world, target }: Pick<StepContext, "world" | "tar
 /** Why the target cannot go on without another one, or null. */
 export function lostCompanion(context: StepContext): string | null {
   const lost = companionsOf(context).find((other) => hasFailed(other) || other.state === "skipped");
-  return lost === undefined ? null : `it goes only together with ${lost.node}, which ${hasFailed(lost) ? "has failed" : "is gone"}`;
+  return lost === undefined
+    ? null
+    : `it goes only together with ${lost.node}, which ${hasFailed(lost) ? "has failed" : "is gone"}`;
 }
 
 /** The verdict on the step of an active target that has not failed. */

@@ -116,7 +116,10 @@ const lackIn = (answer: unknown, needs: readonly string[]): string | null =>
   isBidAnswer(answer) ? (needs.flatMap((need) => answer.lacks[need] ?? [])[0] ?? null) : "it does not answer";
 
 function scoreOrLack(world: World, { plan, needs, reservation }: MoveLot, node: string, answer: unknown): number | string {
-  const [candidate, lack] = [findCandidate(world, node), whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? lackIn(answer, needs)];
+  const [candidate, lack] = [
+    findCandidate(world, node),
+    whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? lackIn(answer, needs),
+  ];
   if (lack !== null || candidate === undefined || !isBidAnswer(answer)) return lack ?? "it has left the cluster";
   if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node))) return "it has not yet deleted an earlier copy";
   const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);

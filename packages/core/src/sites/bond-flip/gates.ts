@@ -30,7 +30,9 @@ export function findObstacle(world: World, { bond, from, ends }: FlipSpec): Obst
     const ofBond = bondFault(bonds.find(({ name }) => name === bond) ?? null, from, ports);
     if (ofBond !== null) return { why: `${bond} of ${node} ${ofBond}`, isUnknown: false };
     // A resource that the other end has too is meant to replicate, even if somebody has disconnected it.
-    const shared = ends.flatMap((end) => (end.node === node ? [] : (world.get(nodeFacts, end.node)?.row ?? []))).flatMap(resourcesOf);
+    const shared = ends
+      .flatMap((end) => (end.node === node ? [] : (world.get(nodeFacts, end.node)?.row ?? [])))
+      .flatMap(resourcesOf);
     const ofCopies = replicationFault(drbd, shared);
     if (ofCopies !== null) return { why: `on ${node}, ${ofCopies}`, isUnknown: false };
   }

@@ -42,7 +42,8 @@ function findPath(context: Rows): FlipOrder["path"] {
   for (const one of first) {
     const subnet = parseSubnet(one);
     const other = second.map(hostOf).find((each) => subnet !== null && each !== hostOf(one) && isInSubnet(parseIp(each), subnet));
-    if (other !== undefined) return isCoordinator(context) ? { own: hostOf(one), peer: other } : { own: other, peer: hostOf(one) };
+    if (other !== undefined)
+      return isCoordinator(context) ? { own: hostOf(one), peer: other } : { own: other, peer: hostOf(one) };
   }
   return null;
 }
@@ -125,7 +126,9 @@ const revert = orderStep<FlipSpec, unknown>({
 const hasBegunConfirm = ({ begunAt }: TargetRow): boolean => begunAt[confirm.name] !== undefined;
 
 const release = (world: World, operation: string, spec: FlipSpec) =>
-  spec.ends.flatMap(({ node }) => (world.get(protections, node)?.row.operation === operation ? ProtectionEnded.of(node, {}) : []));
+  spec.ends.flatMap(({ node }) =>
+    world.get(protections, node)?.row.operation === operation ? ProtectionEnded.of(node, {}) : [],
+  );
 
 export const bondFlip: Kind<FlipSpec> = {
   name: bondFlipKind,

@@ -38,7 +38,11 @@ function buildRequest(world: World, asked: FlipRequest): OperationRequest<FlipSp
   const nodes = asked.nodes?.length ? asked.nodes : nodesWith(world, bond);
   if (new Set(nodes).size !== 2) {
     const found = asked.nodes?.length ? "" : `, and ${nodes.length} ${nodes.length === 1 ? "node has" : "nodes have"} ${bond}`;
-    return reject("invalid", `a flip takes the two ends of a link${found}`, "name them: --node A --node B; see: aether site status");
+    return reject(
+      "invalid",
+      `a flip takes the two ends of a link${found}`,
+      "name them: --node A --node B; see: aether site status",
+    );
   }
   const [ends, modes]: [FlipSpec["ends"][number][], string[]] = [[], []];
   for (const [at, node] of nodes.entries()) {
@@ -75,7 +79,9 @@ const nodesWith = (world: World, bond: string): readonly string[] =>
 function findBond(world: World, node: string, name: string): Bond | Rejection {
   const bonds = bondsOf(world, node);
   if (isUnknown(bonds)) return refusal(`the bonds of ${node} are unknown: ${bonds.unknown}`);
-  return bonds.find((bond) => bond.name === name) ?? reject("not_found", `${node} has no bond ${name}`, "see: aether site status");
+  return (
+    bonds.find((bond) => bond.name === name) ?? reject("not_found", `${node} has no bond ${name}`, "see: aether site status")
+  );
 }
 
 function planEnd(node: string, bond: Bond, to: string, named: string | undefined): FlipSpec["ends"][number] | Rejection {
@@ -84,7 +90,9 @@ function planEnd(node: string, bond: Bond, to: string, named: string | undefined
   if (!ports.every((port) => deviceNamePattern.test(port)))
     return refusal(`a port of ${bond.name} of ${node} has an unusual name`, "name ports with letters, digits and _ . -");
   if (to !== "active-backup")
-    return named === undefined ? { node, ports, primary: null } : reject("invalid", `${to} has no primary port`, "leave --primary out");
+    return named === undefined
+      ? { node, ports, primary: null }
+      : reject("invalid", `${to} has no primary port`, "leave --primary out");
   const primary = named ?? ports[0] ?? "";
   return ports.includes(primary)
     ? { node, ports, primary }

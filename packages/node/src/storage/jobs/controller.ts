@@ -29,9 +29,19 @@ const askingMax = 8;
 
 export const volumeJobController = (ports: AuctionPorts): NodeController => ({
   name: "volume-jobs",
-  watches: [volumeJobs, catalogs, volumes, workloads, placements, agents, fences, generations, migrations, siteProfiles, protections].map(
-    ({ name }) => name,
-  ),
+  watches: [
+    volumeJobs,
+    catalogs,
+    volumes,
+    workloads,
+    placements,
+    agents,
+    fences,
+    generations,
+    migrations,
+    siteProfiles,
+    protections,
+  ].map(({ name }) => name),
   start: (context) => new VolumeJobs(context, ports),
 });
 

@@ -1,9 +1,12 @@
 /** The kinds of operations that give orders to an agent, on a real host. */
+import { join } from "node:path";
 import { rolesInView } from "@aether/core/internal/bundles/node-role/view-key";
 import { agentUpgradeKind } from "@aether/core/internal/maintenance/agent-upgrade/order";
 import { systemsInView } from "@aether/core/internal/maintenance/rollout/view-key";
+import { bondFlipKind } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";
+import { flipFolder, isUnclosed, readNote } from "../../sites/bond-flip/note.ts";
 import type { ArtifactCache, MemberAccess } from "../../workloads/artifacts/cache.ts";
 import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import { isOpen, trialFile, type Trial } from "../rollout/trial-note.ts";
@@ -44,6 +47,10 @@ export const kindsOn = (host: OperationHost): Readonly<Record<string, KindEntry>
   role: {
     open: async () => (await import("../../bundles/depot/open.ts")).openFirstPull(host),
     wakesFor: rolesInView.key(host.node),
+  },
+  [bondFlipKind]: {
+    open: async () => (await import("../../sites/bond-flip/real-host.ts")).openFlipSteps(host),
+    hasUnfinished: async () => isUnclosed(await readNote(join(host.folder.path, flipFolder))),
   },
   [agentUpgradeKind]: {
     async open() {

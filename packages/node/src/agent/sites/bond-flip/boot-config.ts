@@ -26,7 +26,8 @@ export async function planBootConfig(root: string, wanted: Wanted): Promise<Boot
   const other = await findOtherManager(root, bond);
   if (other !== null) throw new Error(`${other} configures ${bond}, and only systemd-networkd and netplan can keep a new mode`);
   const netdev = await findNetdev(root, bond);
-  if (netdev === undefined) throw new Error(`no file of systemd-networkd or netplan makes ${bond}, so no boot would keep its mode`);
+  if (netdev === undefined)
+    throw new Error(`no file of systemd-networkd or netplan makes ${bond}, so no boot would keep its mode`);
   const yaml = join(root, `etc/netplan/zz-aether-${bond}.yaml`);
   const manager = netdev.name.startsWith("10-netplan-") ? "netplan" : "systemd-networkd";
   // netplan renders its files at boot, so they lack a flip since then.
@@ -35,7 +36,8 @@ export async function planBootConfig(root: string, wanted: Wanted): Promise<Boot
   if (configured !== from) throw new Error(`${bond} runs as ${from}, but its next boot would make it ${configured}`);
   const ownPrimary = /^ +primary: "(.*)"$/m.exec(ownYaml)?.[1];
   const unit = to === "active-backup" && primary !== null ? await unitToMark(root, wanted, primary, ownPrimary) : undefined;
-  const planned = manager === "netplan" ? await netplanFile(yaml, wanted, netplanId(unit) ?? ownPrimary) : dropIns(netdev.name, unit);
+  const planned =
+    manager === "netplan" ? await netplanFile(yaml, wanted, netplanId(unit) ?? ownPrimary) : dropIns(netdev.name, unit);
   const files = planned.map(async ([path, text]) => ({ path, before: await readIfThere(path), after: `${heading}${text}` }));
   return { manager, files: await Promise.all(files) };
 
@@ -70,7 +72,12 @@ const netplanId = (unit: string | undefined): string | undefined => /^10-netplan
  * The .network file that must name its port the primary, or undefined if it does. Without a primary, two hosts on direct cables can choose
  * different ones at a boot, and then nothing passes.
  */
-async function unitToMark(root: string, { ports }: Wanted, primary: string, ownId: string | undefined): Promise<string | undefined> {
+async function unitToMark(
+  root: string,
+  { ports }: Wanted,
+  primary: string,
+  ownId: string | undefined,
+): Promise<string | undefined> {
   const units = await Promise.all(
     ports.map(async (port) => {
       const name = basename(/^NETWORK_FILE="?([^"\n]*)/m.exec(await readState(root, "systemd/netif/links", port))?.[1] ?? "");

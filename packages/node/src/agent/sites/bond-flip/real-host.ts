@@ -100,7 +100,8 @@ export async function runTrial(folder: string): Promise<void> {
   // Its output is a file, and a full disk must not end the process that takes the bond back.
   process.stdout.on("error", () => undefined);
   let socketFault = "";
-  const onFault = ({ message }: Error): void => void (message !== socketFault && write("no-socket", { why: (socketFault = message) }));
+  const onFault = ({ message }: Error): void =>
+    void (message !== socketFault && write("no-socket", { why: (socketFault = message) }));
   await new Trial(note, {
     clock: bootClock(),
     boot: bootId(),

@@ -60,7 +60,11 @@ export async function prepareChange(change: ModeChange): Promise<() => Promise<s
   const routesOf = (family: string) => ip("-oneline", family, "route", "show", "table", "all");
   const [devices, v4, v6] = await Promise.all([readDevices(change.bond), routesOf("-4"), routesOf("-6").catch(() => "")]);
   const lines = batchLines(change, { devices, routes: { 4: v4, 6: v6 } });
-  const child = spawn("ip", ["-force", "-batch", "-"], { env: toolEnvironment(), detached: true, stdio: ["pipe", "ignore", "pipe"] });
+  const child = spawn("ip", ["-force", "-batch", "-"], {
+    env: toolEnvironment(),
+    detached: true,
+    stdio: ["pipe", "ignore", "pipe"],
+  });
   await once(child, "spawn");
   child.stdin.on("error", () => undefined);
   const complaints = text(child.stderr);

@@ -40,8 +40,7 @@ export class FlipSteps implements StepHandler<FlipOrder> {
   }
 
   async run(step: Step<FlipOrder>, context: StepContext): Promise<StepResult> {
-    const follow = (command: FlipCommand | null, resultOf: ResultOf) =>
-      this.#follow(step.operation, command, context, resultOf);
+    const follow = (command: FlipCommand | null, resultOf: ResultOf) => this.#follow(step.operation, command, context, resultOf);
     switch (step.step) {
       case "stage":
         return { ...done, facts: (await this.#inspect(step.order)).facts };
