@@ -418,6 +418,8 @@ const entries = [
   ["TargetEnded", { noun: "operation-target", times: [] }],
   ["TargetRetried", { noun: "operation-target", times: [] }],
   ["TargetForgotten", { noun: "operation-target", times: [] }],
+  ["ProtectionBegun", { noun: "protection", times: ["until"] }],
+  ["ProtectionEnded", { noun: "protection", times: [] }],
   ["Rke2ClusterSet", { noun: "rke2-cluster", times: [] }],
   ["Rke2FirstServerChosen", { noun: "rke2-cluster", times: [] }],
   ["Rke2ClusterRemoved", { noun: "rke2-cluster", times: [] }],

@@ -463,6 +463,10 @@ export const clientRoutes = {
   siteStatus: {
     get: "GET /v1/site-status",
   },
+  bondFlips: {
+    plan: "POST /v1/site/bond-flips/plan",
+    start: "PUT /v1/site/bond-flips/{id}",
+  },
   log: {
     history: "GET /v1/history/{noun}/{id...}",
     auction: "GET /v1/auctions/{id}",
@@ -565,6 +569,7 @@ export interface DeclaredGroups {
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
   siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
+  bondFlips: typeof import("../sites/bond-flip/routes.ts").bondFlipRoutes;
   log: typeof import("../api/log-routes.ts").logRoutes;
   feeds: typeof import("../api/log-routes.ts").feedRoutes;
   member: typeof import("../api/member-routes.ts").memberRoutes;
