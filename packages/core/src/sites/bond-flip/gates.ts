@@ -7,7 +7,7 @@ import { isUnderWay, operations, targets } from "../../maintenance/operation/sta
 import { volumeJobs } from "../../storage/job/state.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 import { migrations } from "../../workloads/migration/state.ts";
-import { auditGate, auditSinks } from "../audit-sink/state.ts";
+import { auditSinks } from "../audit-sink/state.ts";
 import { factsOf } from "../facts/fresh.ts";
 import { isUnknown } from "../facts/protocol.ts";
 import { nodeFacts, resourcesOf } from "../facts/state.ts";
@@ -40,7 +40,7 @@ export function findObstacle(world: World, { bond, from, ends }: FlipSpec): Obst
 }
 
 /** What the flip waits for, since it would interrupt it; or null. From then on the nodes' protection holds such work back. */
-export function findOtherWork(world: World, { ends }: FlipSpec, now: number): string | null {
+export function findOtherWork(world: World, { ends }: FlipSpec): string | null {
   const nodes = ends.map(({ node }) => node);
   const sharing = world
     .by(operations, "is", "open")
@@ -58,5 +58,5 @@ export function findOtherWork(world: World, { ends }: FlipSpec, now: number): st
   }
   // The members may speak over this bond, and then need the vote that the disruption takes.
   const disruption = nodes.some((node) => world.get(members, node) !== undefined) ? disruptionOf(world) : undefined;
-  return disruption === undefined ? (auditGate(world, now)?.why ?? null) : describeDisruption(disruption);
+  return disruption === undefined ? null : describeDisruption(disruption);
 }

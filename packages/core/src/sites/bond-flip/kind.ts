@@ -14,6 +14,7 @@ import { observeReceipt, orderStep } from "../../maintenance/operation/steps.ts"
 import { companionsOf } from "../../maintenance/operation/together.ts";
 import { ProtectionBegun, ProtectionEnded } from "../../maintenance/protection/events.ts";
 import { protections } from "../../maintenance/protection/state.ts";
+import { auditGate } from "../audit-sink/state.ts";
 import { findObstacle, findOtherWork, gateNouns } from "./gates.ts";
 import { armWithinMs, bondFlipKind, type FlipOrder } from "./protocol.ts";
 import { FlipSpec } from "./spec.ts";
@@ -70,11 +71,11 @@ const arm: Step<FlipSpec> = {
   deadlineMs: () => armWithinMs,
   order,
   begin(context) {
-    const { world, spec, now } = context;
+    const { world, spec } = context;
     const obstacle = findObstacle(world, spec);
     if (obstacle !== null) return obstacle.isUnknown ? waiting(obstacle.why) : failed(obstacle.why);
     if (findPath(context) === null) return failed(`the two ends have no subnet in common on ${spec.bond}`);
-    const work = findOtherWork(world, spec, now);
+    const work = findOtherWork(world, spec);
     return work === null ? protect(context, armWithinMs) : waiting(work);
   },
   observe: observeUnlessStopped,
@@ -136,6 +137,7 @@ export const bondFlip: Kind<FlipSpec> = {
   title: ({ bond, from, to, ends }) => `${bond} of ${ends.map(({ node }) => node).join(" and ")} from ${from} to ${to}`,
   together: true,
   needsTwoPeople: () => true,
+  blocker: (world, _spec, now) => auditGate(world, now),
   steps: [stage, arm, flip, confirm, persist],
   commitPoint: confirm.name,
   wayBack: [revert],

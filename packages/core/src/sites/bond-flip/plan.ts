@@ -2,6 +2,7 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { planOperation, startOperation, targetRefusal, type OperationRequest } from "../../maintenance/operation/wave-plan.ts";
+import { auditGate } from "../audit-sink/state.ts";
 import type { Bond } from "../facts/events.ts";
 import { bondsOf } from "../facts/fresh.ts";
 import { isUnknown } from "../facts/protocol.ts";
@@ -23,7 +24,8 @@ export function planFlip(world: World, asked: FlipRequest, now: number): FlipPla
   const plan = planOperation(world, bondFlip, request);
   if ("rejected" in plan) return plan;
   const { spec } = request;
-  return { ...spec, digest: plan.digest, windows: plan.policy.windows, waitsFor: findOtherWork(world, spec, now) };
+  const waitsFor = auditGate(world, now)?.why ?? findOtherWork(world, spec);
+  return { ...spec, digest: plan.digest, windows: plan.policy.windows, waitsFor };
 }
 
 export const flipRules = [

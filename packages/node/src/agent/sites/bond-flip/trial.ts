@@ -110,6 +110,8 @@ export class Trial {
   async #verify(deadline: number): Promise<void> {
     const { bond, to, ports, linkTimeoutMs } = this.#note.order;
     const linkDeadline = Math.min(deadline, this.#now + linkTimeoutMs);
+    // A mode takes effect at once or never, and ends in different modes lose packets for as long as they wait.
+    if ((await this.#p.readBond())?.mode !== to) throw new Error(`${bond} does not take the mode ${to}`);
     const findFault = async () => bondFault(await this.#p.readBond(), to, ports);
     for (let fault = await findFault(); fault !== null; fault = await findFault())
       await this.#tick(`after the flip ${bond} ${fault}`, linkDeadline);
@@ -144,12 +146,12 @@ export class Trial {
     for (let switches = 0; ; await this.#sleep(switches === 0 ? tickMs : beatMs)) {
       if (this.#p.command() === "confirm" || peer.is("flipped")) return { phase: "flipped", why: "" };
       if (this.#p.command() === "revert" || peer.is("reverted")) return reverted("the flip was not confirmed");
-      // Once it has gone back, it stays in a mode in which the peer's kernel answers: there it will hear the peer's process too.
-      const hasGoneBack = switches > 0 || this.#setMode === null;
-      const quietMs = Math.min(this.#silenceMs, hasGoneBack ? this.#now - peer.refusedAt : Infinity);
-      // Each change of the mode interrupts the bond, and the peer may be away for days.
-      if (quietMs <= linkTimeoutMs * Math.min(8, 1 + Math.floor(switches / 8))) continue;
-      const mode = (await this.#p.readBond().catch(() => null))?.mode === from ? to : from;
+      const isBack = (await this.#p.readBond().catch(() => null))?.mode === from;
+      // It stays in the old mode while the peer's kernel answers there, since it will then hear the peer's process too.
+      const quietMs = Math.min(this.#silenceMs, isBack ? this.#now - peer.refusedAt : Infinity);
+      // Each change of the mode interrupts the bond, and the peer may be away for days. So it rests ever longer, in the mode of its files.
+      if (quietMs <= linkTimeoutMs * (isBack ? Math.min(64, 2 ** Math.floor(switches / 8)) : 1)) continue;
+      const mode = isBack ? to : from;
       switches++;
       await this.#switch(mode).catch((error: unknown) => this.#p.log.warn("bond-not-switched", { why: errorText(error) }));
     }
