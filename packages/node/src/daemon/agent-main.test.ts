@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 
 it("an agent loads neither Effect nor LevelDB, the library for certificates only to join, and those for archives only to unpack one", async () => {
   // Processes and containers both unpack, from folders of different depth. The last is for an image that Docker loads.
-  const lazily = ["@peculiar/x509", "../archive/unpack.ts", "../../archive/unpack.ts", "./archive.ts"];
+  const lazily = ["@peculiar/x509", "../archive/unpack.ts", "../../archive/unpack.ts", "./rewrite-archive.ts"];
   const { metafile } = await build({
     entryPoints: [join(import.meta.dirname, "agent-main.ts")],
     external: [...lazily, "reflect-metadata"],

@@ -24,7 +24,7 @@ export const dockerImages: ImageStore = {
   volumesOf: async (id) => Object.keys((await readImageConfig(id)).Volumes ?? {}),
 
   async load(archive, _folder, signal) {
-    const { tar, written } = (await import("./archive.ts")).rewriteArchive(archive);
+    const { tar, written } = (await import("./rewrite-archive.ts")).rewriteArchive(archive);
     const loading = docker("POST", "/images/load?quiet=1", { tar, signal, timeoutMs: pullMsMax }).finally(() => tar.destroy());
     const [, stream] = await Promise.all([written, loading]);
     const id = /Loaded image ID: sha256:([0-9a-f]{64})/.exec(expectSuccess(stream))?.[1];

@@ -15,11 +15,9 @@ export function readSubnets(tenant: string | null): Promise<readonly string[]> {
   const create = () =>
     docker("POST", "/networks/create", { json: { Name: natName(tenant), Driver: "bridge", CheckDuplicate: true } });
   const ask = async (): Promise<readonly string[]> => {
-    const network =
-      (await read().catch(ifStatus(404))) ??
-      (await create()
-        .catch(ifStatus(409))
-        .then(() => read()));
+    const known = await read().catch(ifStatus(404));
+    if (known === null) await create().catch(ifStatus(409));
+    const network = known ?? (await read());
     return (network.IPAM.Config ?? []).map(({ Subnet }) => Subnet);
   };
   const answer = asking.get(tenant) ?? ask().finally(() => asking.delete(tenant));
