@@ -1,5 +1,6 @@
 /**
- * `npm run package`: what people install, in dist/: the npm package, a Debian package and a bundle for each processor, and their digests.
+ * `npm run package`: what people install, in dist/: the npm package, a Debian package and a bundle for each processor, the image for
+ * Kubernetes, and their digests.
  * What for: docs/start/install.md.
  */
 import { execFileSync } from "node:child_process";
@@ -9,6 +10,7 @@ import { parseArgs } from "node:util";
 import { makeMachineBundle } from "./bundle.ts";
 import { listContents } from "./contents.ts";
 import { makeDebianPackage } from "./debian.ts";
+import { findMissingTool, imageArch, makeImage } from "./image.ts";
 import { packNpmPackage } from "./npm.ts";
 import type { Arch } from "./platform.ts";
 
@@ -55,6 +57,11 @@ for (const name of wanted) {
   const compression = values.quick ? ["-Znone"] : values.small ? ["-Zxz"] : ["-Zgzip", "-z6"];
   makeDebianPackage({ root, arch, version, date: dateOfSources(), compression, folder: out });
   await makeMachineBundle(root, arch, join(out, `aether-${version}-linux-${arch}.tar.gz`), values.quick ? 0 : 6);
+}
+if (wanted.includes(imageArch)) {
+  const [file, missing] = [join(out, `aether-kubernetes-${version}-${imageArch}.oci.tar`), findMissingTool()];
+  if (missing === undefined) makeImage(root, version, file, values.quick ? 0 : 6);
+  else process.stderr.write(`warning: the image for Kubernetes is left out, because this computer has no ${missing}\n`);
 }
 const digests = listContents(out, ["."]).replaceAll("  ./", "  ");
 writeFileSync(join(out, "SHA256SUMS"), digests);

@@ -8,4 +8,18 @@ export const kubernetesSuites: readonly Suite[] = [
     process: ["packages/kubernetes/src"],
     covers: ["packages/kubernetes", "packages/core/src/sources", "packages/core/src/workloads/file"],
   },
+  {
+    name: "csi",
+    about: "the CSI driver's controller, with disks of a real guest",
+    process: ["packages/kubernetes/src/csi/controller"],
+    covers: ["packages/kubernetes/src/csi", "packages/kubernetes/src/aether", "packages/core/src/storage"],
+    cost: "core",
+  },
+  {
+    name: "kubelet",
+    about: "a real kubelet in an emulated machine, with the CSI driver's image and chart",
+    process: ["packages/kubernetes/src/csi/kubelet.process.test.ts"],
+    covers: ["packages/kubernetes/src/csi", "packages/kubernetes/chart/templates/csi-node.yaml", ".ci/package/image.ts"],
+    cost: "core",
+  },
 ];

@@ -1,0 +1,136 @@
+/**
+ * A real kubelet in a machine that a real agent has started. The node plugin runs there from the shipped image, as the chart's DaemonSet has
+ * it. The sidecars exist only as images, so the test makes their calls, and no scheduler runs.
+ */
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
+import { instanceOfProviderId } from "../base/provider-id.ts";
+import type { KubeObject } from "../kube/objects.ts";
+import { hasKubernetes, KubeCluster } from "../testing/kube-cluster.ts";
+import { Driver, MiB, mounted } from "./testing/driver.ts";
+import { buildNodeDisk, hasContainerd } from "./testing/kubelet-guest.ts";
+import { TenantCluster } from "./testing/tenant-cluster.ts";
+
+interface PodSpec {
+  readonly containers: readonly { readonly volumeMounts: readonly object[] }[];
+  readonly volumes: readonly object[];
+}
+type Segments = Readonly<Record<string, string>>;
+
+const patience = { timeout: 900_000, interval: 2_000 };
+const [nodeName, pods, attachments] = ["worker-0", "/api/v1/namespaces/default/pods", "/apis/storage.k8s.io/v1/volumeattachments"];
+const [volumeId, claim] = [`pvc-${randomUUID()}`, "/api/v1/namespaces/default/persistentvolumeclaims/data"];
+
+describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in a machine", { timeout: 1_800_000 }, () => {
+  const [cluster, kube] = [new TenantCluster(), new KubeCluster()];
+  const driver = new Driver(join(cluster.operator.folder, "csi.sock"), [`--access=${cluster.accessFile}`]);
+  const get = <T = object>(path: string) => kube.client.request<T>("GET", path);
+  const post = (path: string, object: object) => kube.client.request("POST", path, object);
+  const patch = (path: string, changes: object) => kube.client.request("PATCH", path, changes, "application/merge-patch+json");
+  const untilMatches = (path: string, wanted: object) => vi.waitFor(async () => expect(await get(path)).toMatchObject(wanted), patience);
+  const where = { volumeId, nodeId: "worker.0", volumeCapability: mounted() };
+  const showLogs = (): void =>
+    onTestFailed(async () => void process.stderr.write(await cluster.inGuest("worker", "tail -n 40 /var/log/kubelet /var/log/pods/*/*/*")));
+
+  const awaitAttachment = (isLeaving: boolean) =>
+    vi.waitFor(async () => {
+      const [found] = (await get<{ items: KubeObject[] }>(attachments)).items;
+      expect(found && "deletionTimestamp" in found.metadata).toBe(isLeaving);
+      return `${attachments}/${found?.metadata.name}`;
+    }, patience);
+
+  /** Runs the script in a pod with the claim at /data, and does the attacher's work before and after. */
+  async function runPod(name: string, script: string, meanwhile?: () => Promise<void>): Promise<void> {
+    const container = { name, image: "localhost/busybox:test", command: ["sh", "-exc", script], volumeMounts: [{ name: "data", mountPath: "/data" }] };
+    const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+    await post(pods, { metadata: { name }, spec: { nodeName, hostNetwork: true, restartPolicy: "Never", containers: [container], volumes } });
+    const attachment = await awaitAttachment(false);
+    await patch(attachment, { metadata: { finalizers: ["test.invalid/attacher"] } });
+    await driver.call("ControllerPublishVolume", where);
+    await patch(`${attachment}/status`, { status: { attached: true } });
+    await meanwhile?.();
+    await untilMatches(`${pods}/${name}`, { status: { phase: expect.stringMatching(/Succeeded|Failed/) } });
+    expect(await get(`${pods}/${name}`)).toMatchObject({ status: { phase: "Succeeded" } });
+    await awaitAttachment(true);
+    await driver.call("ControllerUnpublishVolume", where);
+    await patch(attachment, { metadata: { finalizers: null } });
+    expect(await cluster.inGuest("worker", "cat /sys/block/vd*/serial")).not.toContain("pvc-");
+  }
+
+  /** As the DaemonSet's controller and the admission of service accounts would make it. */
+  async function startNodePlugin(): Promise<void> {
+    type DaemonSet = KubeObject<{ template: { spec: PodSpec } }>;
+    const { spec } = (await get<DaemonSet>("/apis/apps/v1/namespaces/default/daemonsets/aether-csi-node")).spec.template;
+    const data = { "ca.crt": readFileSync(kube.caFile, "utf8"), namespace: "default" };
+    await post("/api/v1/namespaces/default/configmaps", { metadata: { name: "account" }, data });
+    const account = { name: "account", projected: { sources: [{ serviceAccountToken: { path: "token" } }, { configMap: { name: "account" } }] } };
+    const mount = { name: "account", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" };
+    const containers = spec.containers.map((each) => ({ ...each, volumeMounts: [...each.volumeMounts, mount] }));
+    await post(pods, { metadata: { name: "plugin" }, spec: { ...spec, nodeName, containers, volumes: [...spec.volumes, account] } });
+  }
+
+  beforeAll(async () => {
+    await cluster.start();
+    await kube.start({ controllers: ["attachdetach", "persistentvolume-binder"] });
+    const values = ["--set=operator.enabled=false", "--set=csi.enabled=true", "--skip-crds"];
+    expect(await kube.run("helm", ["install", "aether", join(import.meta.dirname, "../../chart"), ...values])).toMatchObject({ code: 0 });
+    const settings = `image = "${buildNodeDisk(cluster.operator.folder, kube)}"\nmemory = "1280MiB"\ncpu = 1\ncommand = ["sh", "/start-kubelet.sh"]
+[environment]\nAPI_PORT = "${kube.port}"\n[stop]\ngrace = "0s"\n[[volumes]]\nname = "state"\npath = "/var"\nsize = "1GiB"`;
+    await cluster.runMachine("worker", settings);
+    await driver.start();
+  }, 1_200_000);
+  afterAll(async () => {
+    await driver.kill();
+    await cluster.dispose();
+    await kube.dispose();
+  }, 300_000);
+
+  it("becomes a Node with the machine's providerID, and registers the driver although it has booted elsewhere", async () => {
+    showLogs();
+    const conditions = expect.arrayContaining([expect.objectContaining({ type: "Ready", status: "True" })]);
+    await untilMatches(`/api/v1/nodes/${nodeName}`, { status: { conditions } });
+    const { providerID } = (await get<KubeObject<{ providerID: string }>>(`/api/v1/nodes/${nodeName}`)).spec;
+    expect([providerID, instanceOfProviderId(providerID)]).toEqual(["aether://vm/worker-0", "worker.0"]);
+    await startNodePlugin();
+    const drivers = [{ name: "csi.aether.infra", nodeID: "worker.0", allocatable: { count: 24 } }];
+    await untilMatches(`/apis/storage.k8s.io/v1/csinodes/${nodeName}`, { spec: { drivers } });
+  });
+
+  it("gives a pod's data to the next pod after a replug, and grows the file system under that", async () => {
+    showLogs();
+    const { labels = {} } = (await get<KubeObject>(`/api/v1/nodes/${nodeName}`)).metadata;
+    const segments = Object.fromEntries(Object.entries(labels).filter(([key]) => key.startsWith("topology.aether.infra/")));
+    const { volume } = await driver.call<{ volume: { accessibleTopology: { segments: Segments }[] } }>("CreateVolume", {
+      name: volumeId,
+      capacityRange: { requiredBytes: 64 * MiB },
+      volumeCapabilities: [mounted()],
+      accessibilityRequirements: { preferred: [{ segments }] },
+    });
+    const nodeSelectorTerms = volume.accessibleTopology.map((each) => ({
+      matchExpressions: Object.entries(each.segments).map(([key, value]) => ({ key, operator: "In", values: [value] })),
+    }));
+    const both = { accessModes: ["ReadWriteOnce"], storageClassName: "aether" };
+    const csi = { driver: "csi.aether.infra", volumeHandle: volumeId, fsType: "ext4" };
+    const spec = { ...both, capacity: { storage: "64Mi" }, csi, nodeAffinity: { required: { nodeSelectorTerms } } };
+    await post("/api/v1/persistentvolumes", { metadata: { name: volumeId }, spec });
+    const resources = { requests: { storage: "64Mi" } };
+    await post(join(claim, ".."), { metadata: { name: "data" }, spec: { ...both, volumeName: volumeId, resources } });
+    await untilMatches(claim, { status: { phase: "Bound" } });
+
+    const note = randomUUID();
+    await runPod("writer", `echo ${note} >/data/note`);
+    await runPod("reader", `grep -x ${note} /data/note; until [ $(stat -f -c %b /data) -gt 40000 ]; do sleep 3; done`, async () => {
+      await untilMatches(`${pods}/reader`, { status: { phase: expect.not.stringMatching("Pending") } });
+      const larger = { storage: "256Mi" };
+      await patch(claim, { spec: { resources: { requests: larger } } });
+      await driver.call("ControllerExpandVolume", { volumeId, capacityRange: { requiredBytes: 256 * MiB } });
+      await patch(`/api/v1/persistentvolumes/${volumeId}`, { spec: { capacity: larger } });
+      await patch(`${claim}/status`, { status: { allocatedResources: larger, allocatedResourceStatuses: { storage: "NodeResizePending" } } });
+      await untilMatches(claim, { status: { capacity: larger } });
+    });
+    expect(await cluster.inGuest("worker", "cat /var/log/pods/default_plugin_*/*/* | grep -c disk-formatted")).toBe("1");
+  });
+});
