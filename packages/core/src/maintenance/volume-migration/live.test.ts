@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { memberOf } from "../../testing/rules-bench.ts";
+import { memberOf, operator } from "../../testing/rules-bench.ts";
 import { noDisksDigest } from "../../workloads/migration/protocol.ts";
 import { migrations } from "../../workloads/migration/state.ts";
 import { localVolume } from "../../workloads/migration/testing/machine.ts";
@@ -59,7 +59,7 @@ it.for([
   bench.nodes.a1.attempts.get(id)!.receipt = { state: "sent", digest };
   bench.nodes.a2.attempts.get(id)!.receipt = { state: "received", digest };
   for (const name of ["a1", "a2"] as const) bench.report(name);
-  const answer = migrationRoutes.routes.get.read?.(bench.world, { params: { id } } as never);
+  const answer = migrationRoutes.routes.get.read?.(bench.world, { params: { id }, caller: operator } as never);
   expect(answer).toMatchObject({ phase: "committed", digest: shown });
 });
 
