@@ -80,11 +80,18 @@ export function writeOciArchive(file: string, { name, config, level }: ImageFact
     const manifest = add("manifest.v1+json", {
       schemaVersion: 2,
       mediaType: "application/vnd.oci.image.manifest.v1+json",
-      config: add("config.v1+json", { ...platform, config, rootfs: { type: "layers", diff_ids: [`sha256:${hash("sha256", layer)}`] } }),
+      config: add("config.v1+json", {
+        ...platform,
+        config,
+        rootfs: { type: "layers", diff_ids: [`sha256:${hash("sha256", layer)}`] },
+      }),
       layers: [level === 0 ? add("layer.v1.tar", layer) : add("layer.v1.tar+gzip", gzipSync(layer, { level }))],
     });
     const annotations = { "io.containerd.image.name": name, "org.opencontainers.image.ref.name": name.split(":").at(-1) };
-    writeFileSync(join(layout, "index.json"), JSON.stringify({ schemaVersion: 2, manifests: [{ ...manifest, platform, annotations }] }));
+    writeFileSync(
+      join(layout, "index.json"),
+      JSON.stringify({ schemaVersion: 2, manifests: [{ ...manifest, platform, annotations }] }),
+    );
     writeFileSync(join(layout, "oci-layout"), '{"imageLayoutVersion":"1.0.0"}');
     execFileSync("tar", ["-cf", file, ...fixed, "-C", layout, "oci-layout", "index.json", "blobs"]);
   } finally {

@@ -21,7 +21,11 @@ interface PodSpec {
 type Segments = Readonly<Record<string, string>>;
 
 const patience = { timeout: 900_000, interval: 2_000 };
-const [nodeName, pods, attachments] = ["worker-0", "/api/v1/namespaces/default/pods", "/apis/storage.k8s.io/v1/volumeattachments"];
+const [nodeName, pods, attachments] = [
+  "worker-0",
+  "/api/v1/namespaces/default/pods",
+  "/apis/storage.k8s.io/v1/volumeattachments",
+];
 const [volumeId, claim] = [`pvc-${randomUUID()}`, "/api/v1/namespaces/default/persistentvolumeclaims/data"];
 
 describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in a machine", { timeout: 1_800_000 }, () => {
@@ -30,10 +34,13 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
   const get = <T = object>(path: string) => kube.client.request<T>("GET", path);
   const post = (path: string, object: object) => kube.client.request("POST", path, object);
   const patch = (path: string, changes: object) => kube.client.request("PATCH", path, changes, "application/merge-patch+json");
-  const untilMatches = (path: string, wanted: object) => vi.waitFor(async () => expect(await get(path)).toMatchObject(wanted), patience);
+  const untilMatches = (path: string, wanted: object) =>
+    vi.waitFor(async () => expect(await get(path)).toMatchObject(wanted), patience);
   const where = { volumeId, nodeId: "worker.0", volumeCapability: mounted() };
   const showLogs = (): void =>
-    onTestFailed(async () => void process.stderr.write(await cluster.inGuest("worker", "tail -n 40 /var/log/kubelet /var/log/pods/*/*/*")));
+    onTestFailed(
+      async () => void process.stderr.write(await cluster.inGuest("worker", "tail -n 40 /var/log/kubelet /var/log/pods/*/*/*")),
+    );
 
   const awaitAttachment = (isLeaving: boolean) =>
     vi.waitFor(async () => {
@@ -44,9 +51,17 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
 
   /** Runs the script in a pod with the claim at /data, and does the attacher's work before and after. */
   async function runPod(name: string, script: string, meanwhile?: () => Promise<void>): Promise<void> {
-    const container = { name, image: "localhost/busybox:test", command: ["sh", "-exc", script], volumeMounts: [{ name: "data", mountPath: "/data" }] };
+    const container = {
+      name,
+      image: "localhost/busybox:test",
+      command: ["sh", "-exc", script],
+      volumeMounts: [{ name: "data", mountPath: "/data" }],
+    };
     const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
-    await post(pods, { metadata: { name }, spec: { nodeName, hostNetwork: true, restartPolicy: "Never", containers: [container], volumes } });
+    await post(pods, {
+      metadata: { name },
+      spec: { nodeName, hostNetwork: true, restartPolicy: "Never", containers: [container], volumes },
+    });
     const attachment = await awaitAttachment(false);
     await patch(attachment, { metadata: { finalizers: ["test.invalid/attacher"] } });
     await driver.call("ControllerPublishVolume", where);
@@ -66,17 +81,25 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
     const { spec } = (await get<DaemonSet>("/apis/apps/v1/namespaces/default/daemonsets/aether-csi-node")).spec.template;
     const data = { "ca.crt": readFileSync(kube.caFile, "utf8"), namespace: "default" };
     await post("/api/v1/namespaces/default/configmaps", { metadata: { name: "account" }, data });
-    const account = { name: "account", projected: { sources: [{ serviceAccountToken: { path: "token" } }, { configMap: { name: "account" } }] } };
+    const account = {
+      name: "account",
+      projected: { sources: [{ serviceAccountToken: { path: "token" } }, { configMap: { name: "account" } }] },
+    };
     const mount = { name: "account", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" };
     const containers = spec.containers.map((each) => ({ ...each, volumeMounts: [...each.volumeMounts, mount] }));
-    await post(pods, { metadata: { name: "plugin" }, spec: { ...spec, nodeName, containers, volumes: [...spec.volumes, account] } });
+    await post(pods, {
+      metadata: { name: "plugin" },
+      spec: { ...spec, nodeName, containers, volumes: [...spec.volumes, account] },
+    });
   }
 
   beforeAll(async () => {
     await cluster.start();
     await kube.start({ controllers: ["attachdetach", "persistentvolume-binder"] });
     const values = ["--set=operator.enabled=false", "--set=csi.enabled=true", "--skip-crds"];
-    expect(await kube.run("helm", ["install", "aether", join(import.meta.dirname, "../../chart"), ...values])).toMatchObject({ code: 0 });
+    expect(await kube.run("helm", ["install", "aether", join(import.meta.dirname, "../../chart"), ...values])).toMatchObject({
+      code: 0,
+    });
     const settings = `image = "${buildNodeDisk(cluster.operator.folder, kube)}"\nmemory = "1280MiB"\ncpu = 1\ncommand = ["sh", "/start-kubelet.sh"]
 [environment]\nAPI_PORT = "${kube.port}"\n[stop]\ngrace = "0s"\n[[volumes]]\nname = "state"\npath = "/var"\nsize = "1GiB"`;
     await cluster.runMachine("worker", settings);
@@ -122,15 +145,21 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
 
     const note = randomUUID();
     await runPod("writer", `echo ${note} >/data/note`);
-    await runPod("reader", `grep -x ${note} /data/note; until [ $(stat -f -c %b /data) -gt 40000 ]; do sleep 3; done`, async () => {
-      await untilMatches(`${pods}/reader`, { status: { phase: expect.not.stringMatching("Pending") } });
-      const larger = { storage: "256Mi" };
-      await patch(claim, { spec: { resources: { requests: larger } } });
-      await driver.call("ControllerExpandVolume", { volumeId, capacityRange: { requiredBytes: 256 * MiB } });
-      await patch(`/api/v1/persistentvolumes/${volumeId}`, { spec: { capacity: larger } });
-      await patch(`${claim}/status`, { status: { allocatedResources: larger, allocatedResourceStatuses: { storage: "NodeResizePending" } } });
-      await untilMatches(claim, { status: { capacity: larger } });
-    });
+    await runPod(
+      "reader",
+      `grep -x ${note} /data/note; until [ $(stat -f -c %b /data) -gt 40000 ]; do sleep 3; done`,
+      async () => {
+        await untilMatches(`${pods}/reader`, { status: { phase: expect.not.stringMatching("Pending") } });
+        const larger = { storage: "256Mi" };
+        await patch(claim, { spec: { resources: { requests: larger } } });
+        await driver.call("ControllerExpandVolume", { volumeId, capacityRange: { requiredBytes: 256 * MiB } });
+        await patch(`/api/v1/persistentvolumes/${volumeId}`, { spec: { capacity: larger } });
+        await patch(`${claim}/status`, {
+          status: { allocatedResources: larger, allocatedResourceStatuses: { storage: "NodeResizePending" } },
+        });
+        await untilMatches(claim, { status: { capacity: larger } });
+      },
+    );
     expect(await cluster.inGuest("worker", "cat /var/log/pods/default_plugin_*/*/* | grep -c disk-formatted")).toBe("1");
   });
 });

@@ -8,7 +8,9 @@ import manifest from "../../../../cli/package.json" with { type: "json" };
 import { programs, type KubeCluster } from "../../testing/kube-cluster.ts";
 
 const cache = join(dirname(programs.kubelet), "../..");
-const engine = ["bin/containerd", "bin/containerd-shim-runc-v2", "bin/ctr", "sbin/runc"].map((path) => join(cache, "aether-docker/usr", path));
+const engine = ["bin/containerd", "bin/containerd-shim-runc-v2", "bin/ctr", "sbin/runc"].map((path) =>
+  join(cache, "aether-docker/usr", path),
+);
 export const hasContainerd = engine.every((path) => existsSync(path));
 
 /** The module comes from the package of the example's own kernel. */
@@ -30,7 +32,9 @@ export function buildNodeDisk(folder: string, kube: KubeCluster): string {
   execFileSync("sh", ["-ec", unpack, "sh", imageFiles["initrd"] ?? "", cache], { cwd: root, stdio: "pipe" });
   const config = { Cmd: ["/bin/sleep", "86400"], Env: ["PATH=/bin"] };
   writeOciArchive(join(root, "images/busybox.tar"), { name: "localhost/busybox:test", config, level: 0 }, (files) =>
-    execFileSync("sh", ["-ec", 'mkdir "$1/bin"; cp -a bin/busybox "$1/bin"; cp -a $(find bin -type l) "$1/bin"', "sh", files], { cwd: root }),
+    execFileSync("sh", ["-ec", 'mkdir "$1/bin"; cp -a bin/busybox "$1/bin"; cp -a $(find bin -type l) "$1/bin"', "sh", files], {
+      cwd: root,
+    }),
   );
   makeImage(join(import.meta.dirname, "../../../../.."), manifest.version, join(root, "images/aether.tar"), 0);
   copyPrograms(root, [...engine, programs.kubelet, "/bin/mount", "/bin/umount"]);
