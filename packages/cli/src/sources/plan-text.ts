@@ -10,25 +10,30 @@ import { warn } from "../workloads/workload/warnings.ts";
 import type { MadePlan } from "./plan.ts";
 
 const valueCharsMax = 160;
+/** The keys of a new object are those of its file. Those of very many would hide the changes and removals among them. */
+const detailedAdditionsMax = 50;
 
 export function showPlan({ plan, request }: MadePlan, warnings: readonly string[], { call, shell }: Following): void {
-  const lines =
-    call.output === "json"
-      ? []
-      : [...plan.changes.flatMap((change) => changeLines(change, request.owner)), ...fitLines(plan.fit)];
+  const lines = call.output === "json" ? [] : [...planLines(plan.changes, request.owner), ...fitLines(plan.fit)];
   shell.out(lines.map((line) => `${printable(line)}\n`).join(""));
   for (const note of plan.notes) shell.err(`note: ${printable(note)}\n`);
   warn(shell, warnings);
 }
 
-export function changeLines(change: Change, owner = ""): readonly string[] {
+export function planLines(changes: readonly Change[], owner = ""): readonly string[] {
+  const isBrief = changes.filter(({ action }) => action === "add").length > detailedAdditionsMax;
+  const lines = changes.flatMap((change) => changeLines(change, owner, isBrief));
+  return isBrief ? [...lines, "-o json has the keys of the new objects"] : lines;
+}
+
+function changeLines(change: Change, owner: string, isBrief: boolean): readonly string[] {
   const { action, deployments = [] } = change;
   const title = objectText(change);
   if (action === "remove") return [`- ${title}`];
   if (action === "consent") return [`~ ${title}: its automatic approval is recorded as yours`];
   if (action === "own") return [`~ ${title}: it is recorded as ${owner}'s`];
   if (action === "disown") return [`~ ${title}: it is no longer ${owner}'s`];
-  const keys = changedKeys(change).map((key) =>
+  const keys = (isBrief && action === "add" ? [] : changedKeys(change)).map((key) =>
     action === "add" ? `${key.key} = ${shortened(key.after, 0)}` : differenceText(key),
   );
   const deploys = deployments.length === 0 ? "" : `: deploys ${deployments.join(", ")}`;

@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import type { Change } from "@aether/core/internal/sources/apply/shapes";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { planLines } from "./plan-text.ts";
+
+const spec = (replicas: number) => toSpec({ replicas }, {});
+const added = (count: number): Change[] =>
+  Array.from({ length: count }, (_, n) => ({ kind: "workload", name: `w${n}`, action: "add", before: null, after: spec(2) }));
+const changed: Change = { kind: "workload", name: "db", action: "change", before: spec(2), after: spec(3) };
+
+it("lists more than 50 new objects without their keys, and still shows the keys of a change", () => {
+  expect(planLines(added(50)).slice(0, 2)).toEqual(["+ workload w0", "    replicas = 2"]);
+  expect(planLines([...added(51), changed]).slice(50)).toEqual([
+    "+ workload w50",
+    "~ workload db",
+    "    replicas: 2 -> 3",
+    "-o json has the keys of the new objects",
+  ]);
+});
