@@ -1,7 +1,7 @@
 /** docs/guides/sites/observe.md and audit-sinks.md. The kernel's files and drbdsetup are stand-ins here: modules belong in guests. */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
@@ -14,13 +14,13 @@ import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 import { CopyProof } from "./audit-sink/copy-proof.ts";
 
-const operator = new Operator("edge", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+const operator = new Operator("edge", '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n');
 const at = (path: string): string => join(operator.folder, path);
 const read = (path: string): string => (existsSync(at(path)) ? readFileSync(at(path), "utf8") : "");
 const aether = async (...words: string[]) => expectExit(await operator.run(...words), exit.done);
 const sink = ["cluster", "audit", "sink"];
 const ca = join(operator.clusterFolder, "pki", "ca.pem");
-const patiently = { timeout: 120_000, interval: 1_500 };
+const patiently = { timeout: 100_000, interval: 3_000 };
 const rsyslog = join(homedir(), ".cache/aether-rsyslog");
 const hasRsyslog = existsSync(join(rsyslog, "usr/sbin/rsyslogd"));
 const children: ChildProcess[] = [];
@@ -109,7 +109,7 @@ exists -\n`,
     await expect
       .poll(async () => (await operator.run("alert", "list", "-o", "json")).stdout, patiently)
       .toContain("drbd-split-brain");
-    expect((await operator.run("site", "status")).stdout).toMatch(/phase: degraded[^]*SPLIT BRAIN/);
+    expect((await operator.run("site", "status")).stdout).toMatch(/phase: degraded[^]*SPLIT\s+BRAIN/);
   });
 
   it("has run only reads, and has written only its own files, from its join to its leave", async () => {
@@ -134,7 +134,7 @@ exists -\n`,
     const writes = lines.filter(
       (line) => /^\w+\(/.test(line) && !harmless.test(line) && !/^open\w*\(.*O_RDONLY(?!.*O_CREAT)/.test(line),
     );
-    const own = /\/agent(?:\/\.?(?:agent\.(?:json|key|lock|sock)|view\.json)[^/]*)?$/;
+    const own = /\/agent(?:\/\.?(?:agent\.(?:json|key|lock(?:\/[^/]+)?|sock)|view\.json)[^/]*)?$/;
     const isListed = (path: string) => path === "/dev/null" || (path.startsWith(at("agent")) && own.test(path));
     const pathsIn = (line: string) => Array.from(line.matchAll(/"([^"]*)"/g), ([, path]) => path ?? "");
     expect(writes.join("\n")).toContain("view.json");
@@ -147,14 +147,19 @@ exists -\n`,
 
 describe("audit sinks", () => {
   const posted: string[] = [];
-  const copy = "audit/aether-audit-edge-n1.jsonl";
+  /** The members that have led, and so have a file. */
+  const writers = () => readdirSync(at("audit")).map((name) => name.replace(/^aether-audit-edge-|\.jsonl$/g, ""));
+  const copy = () =>
+    writers()
+      .map((node) => read(`audit/aether-audit-edge-${node}.jsonl`))
+      .join("");
   const [cert, key] = [at("server.pem"), at("server.key")];
   const server = createServer((request, response) => void text(request).then((body) => response.end(void posted.push(body))));
   afterAll(() => void server.close());
 
   it("a sink that fails says why, and raises an alert until it has caught up", { timeout: 200_000 }, async () => {
     const failed = await operator.run(...sink, "set", "archive", at("audit"), "--gate", "--max-lag", "5s");
-    expect(failed.stderr).toContain("n1 has no folder");
+    expect(failed.stderr).toContain("has no folder");
     await expect
       .poll(async () => (await operator.run("alert", "list", "-o", "json")).stdout, patiently)
       .toContain("audit-sink-lags");
@@ -175,7 +180,7 @@ describe("audit sinks", () => {
     { timeout: 200_000 },
     async () => {
       const [port, libraries] = [await freePort(), join(rsyslog, "usr/lib/x86_64-linux-gnu")];
-      const configuration = `global(workDirectory="${operator.folder}" DefaultNetstreamDriver="gtls" DefaultNetstreamDriverCAFile="${ca}"
+      const configuration = `global(processInternalMessages="on" workDirectory="${operator.folder}" DefaultNetstreamDriver="gtls" DefaultNetstreamDriverCAFile="${ca}"
   DefaultNetstreamDriverCertFile="${cert}" DefaultNetstreamDriverKeyFile="${key}")
 module(load="imtcp" StreamDriver.Name="gtls" StreamDriver.Mode="1" StreamDriver.AuthMode="x509/certvalid")
 input(type="imtcp" address="127.0.0.1" port="${port}")
@@ -195,25 +200,40 @@ input(type="imtcp" address="127.0.0.1" port="${port}")
     },
   );
 
-  it("each copy is proven without the cluster, and none that was changed", { timeout: 200_000 }, async () => {
-    const copies = () => [read(copy), posted.join(""), ...(hasRsyslog ? [read("syslog")] : [])];
-    await expect.poll(() => copies().every((one) => one.includes("CheckpointRecorded")), patiently).toBe(true);
-    await operator.killMember("n1");
+  it("a new leader goes on, and a sink learns who removes it", { timeout: 300_000 }, async () => {
+    const { leader } = await operator.json<{ leader: string }>("cluster", "status");
+    await operator.killMember(leader);
+    await expect.poll(async () => (await operator.run("setting", "set", "later", "1")).code, patiently).toBe(exit.done);
+    const copies = () => [copy(), posted.join(""), ...(hasRsyslog ? [read("syslog")] : [])];
+    const indexOf = (one: string, event: string) =>
+      Math.max(...one.split("\n").flatMap((line) => (line.includes(event) ? Number(/"index":(\d+)/.exec(line)?.[1]) : [])));
+    const isSigned = (one: string) => one.includes(' later"') && indexOf(one, "CheckpointRecorded") > indexOf(one, ' later"');
+    await expect.poll(() => copies().map(isSigned), patiently).not.toContain(false);
+    expect(writers().length).toBeGreaterThan(1);
+    await aether(...sink, "remove", "hub", "--yes");
+    await expect.poll(() => posted.join(""), patiently).toContain("AuditSinkRemoved hub");
+    for (const node of ["n1", "n2", "n3"]) if (node !== leader) await operator.killMember(node);
+  });
+
+  it("each copy is proven without the cluster, and none that was changed", async () => {
     for (const path of [at("audit"), write("posted", posted.join("")), ...(hasRsyslog ? [at("syslog")] : [])])
       expect(await operator.json("cluster", "audit", "verify", path, "--ca", ca)).toMatchObject({
         verified: true,
         runs: [{ from: 1 }],
       });
-    const lines = read(copy).trimEnd().split("\n");
+    const verify = ["cluster", "audit", "verify", at("audit"), "--ca", ca];
+    expect((await operator.run(...verify, "--from-index", "1", "--to-index", "5")).stdout).toContain("signed by members");
+    expectExit(await operator.run(...verify, "--to-index", "100000"), exit.failed);
+    const lines = [...new Set(copy().trimEnd().split("\n"))];
     const faults = (changed: readonly string[], authority = ca): string => {
       const proof = new CopyProof(readFileSync(authority, "utf8"));
       for (const line of changed) proof.add(line);
       return proof.result().faults.join();
     };
     expect(faults([...lines, ...lines].toReversed().map((line) => `${line}\r`))).toBe("");
-    expect(faults(lines.toSpliced(3, 1))).toContain("are missing");
+    expect(faults(lines.filter((line) => !line.includes('"index":4,')))).toContain("are missing");
     expect(faults(lines.map((line) => line.replace('"actor":"operator:', '"actor":"viewer:')))).toContain("readable fields");
-    expect(faults(lines.with(3, lines[3]!.replace(/"term":\d+/, '"term":99')))).toContain("chain breaks");
+    expect(faults(lines.map((line) => line.replace(/"index":4,"term":\d+/, '"index":4,"term":99')))).toContain("chain breaks");
     expect(faults(lines, cert)).toContain("another CA");
   });
 });

@@ -21,6 +21,8 @@ export interface Run {
   readonly checkpoints: number;
   /** Entries after this one are unbroken, but anybody could have written them. Null: no checkpoint of this CA lies in the run. */
   readonly signedUpTo: number | null;
+  /** The time of that entry, if it has one. It shows a copy whose end was cut off. */
+  readonly signedAt: number | null;
 }
 
 export interface CopyVerdict {
@@ -36,20 +38,21 @@ interface Link {
   readonly after: string;
   /** A digest of the fields that its parts repeat. */
   readonly head: string;
+  readonly at?: number | undefined;
   /** The checkpoint that it holds. `foreign`: of another CA, such as the one before a rotation. */
-  readonly signs?: { readonly upTo: number; readonly chain: string } | "foreign";
+  readonly signs?: { readonly upTo: number; readonly chain: string; readonly cluster: string } | "foreign" | undefined;
 }
 
 const faultsMax = 20;
 /** About a gigabyte of memory. */
 export const entriesMax = 3_000_000;
 const partsMax = 400;
+/** How far behind the end of a range its checkpoint may lie. One is due every 1,000 entries. */
+const checkpointWithin = 10_000;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const isDigest = (value: unknown): value is string => typeof value === "string" && /^[0-9a-f]{64}$/.test(value);
 
 export class CopyProof {
-  /** How many entries it holds, complete or not. */
-  size = 0;
   readonly #ca: string;
   readonly #range: { readonly from: number; readonly to: number };
   readonly #clusters = new Map<string, Map<number, Link>>();
@@ -57,9 +60,16 @@ export class CopyProof {
   readonly #open = new Map<string, { readonly cluster: string; readonly index: number; readonly parts: Map<number, string> }>();
   readonly #faults = new Set<string>();
   #damagedLines = 0;
+  #entries = 0;
 
+  /** The copy must hold all of `range`, and sign it. From 0 and to Infinity stand for its own ends. */
   constructor(caPem: string, range = { from: 0, to: Infinity }) {
     [this.#ca, this.#range] = [caPem, range];
+  }
+
+  /** How many entries it holds, complete or not. */
+  get size(): number {
+    return this.#entries + this.#open.size;
   }
 
   /** A line of another program is ignored. */
@@ -73,7 +83,7 @@ export class CopyProof {
       isCount(index) && isCount(term) && isCount(kind) && kind < 256 && isDigest(before) && typeof data === "string";
     const isPart = isCount(part) && isCount(parts) && part >= 1 && part <= parts && parts <= partsMax;
     if (!isWhole || !isPart || typeof cluster !== "string" || !/^[0-9a-f]{32}$/.test(cluster)) return void this.#damagedLines++;
-    if (index < this.#range.from || index > this.#range.to) return;
+    if (index < this.#range.from || index > this.#range.to + checkpointWithin) return;
     const key = hash("sha256", canonicalJson(head), "base64");
     const open = this.#open.get(key) ?? { cluster, index, parts: new Map<number, string>() };
     if ((open.parts.get(part) ?? data) !== data) this.#fault(`entry ${index} is in the copy in two different forms`);
@@ -87,15 +97,28 @@ export class CopyProof {
   result(): CopyVerdict {
     // The rest of an entry that was sent twice is harmless. Any other is a text for people that no digest covers.
     for (const [key, { cluster, index }] of this.#open)
-      if (this.#clusters.get(cluster)?.get(index)?.head !== key)
+      if (index <= this.#range.to && this.#clusters.get(cluster)?.get(index)?.head !== key)
         this.#fault(`entry ${index} lacks a part, or a part was altered`);
     const runs = [...this.#clusters].flatMap(([cluster, links]) => this.#runsOf(cluster, links));
+    runs.sort((a, b) => a.from - b.from);
+    this.#checkCoverage(runs);
     return {
       verified: runs.length > 0 && this.#faults.size === 0,
       runs,
       faults: [...this.#faults],
       damagedLines: this.#damagedLines,
     };
+  }
+
+  /** Over all clusters, because a recovered one goes on with the next index. */
+  #checkCoverage(runs: readonly Run[]): void {
+    const { from, to } = this.#range;
+    let [next, signed] = [from > 0 ? from : (runs[0]?.from ?? 0), 0];
+    for (const run of runs) {
+      if (run.from > next) this.#fault(`entries ${next} to ${run.from - 1} are missing`);
+      [next, signed] = [Math.max(next, run.to + 1), Math.max(signed, run.signedUpTo ?? 0)];
+    }
+    if (to !== Infinity && signed < to) this.#fault(`no checkpoint covers entry ${to}`);
   }
 
   #fault(text: string): void {
@@ -112,14 +135,14 @@ export class CopyProof {
         ? undefined
         : this.#fault(`entry ${index} is in the copy in two different forms`);
     this.#clusters.set(cluster, links.set(index, { before, after, head }));
-    this.size += 1;
+    this.#entries += 1;
     try {
       const payload = payloadOf(entry);
       if (hash("sha256", canonicalJson(headOf(cluster, before, entry, payload)), "base64") !== head)
         this.#fault(`the readable fields of entry ${index} are not those of its data`);
       const event = payload?.events.find(({ type }) => type === CheckpointRecorded.type);
       const signs = event && this.#checkSignature(index, CheckpointRecorded.parse(event) as typeof CheckpointRecorded.Type);
-      if (signs !== undefined) links.set(index, { before, after, head, signs });
+      links.set(index, { before, after, head, at: payload?.at, signs });
     } catch {
       this.#fault(`the data of entry ${index} cannot be read`);
     }
@@ -130,26 +153,27 @@ export class CopyProof {
     const signer = readIdentity(new X509Certificate(checkpoint.certificate), null, () => false, null);
     const statement = checkpointStatement({ ...checkpoint, clusterId: isRefusal(signer) ? "" : signer.clusterId });
     const verdict = verify(checkpoint.certificate, this.#ca, statement, checkpoint.signature);
-    if (verdict.ok) return { upTo: checkpoint.upTo, chain: checkpoint.chain };
+    if (verdict.ok) return { upTo: checkpoint.upTo, chain: checkpoint.chain, cluster: verdict.signer.clusterId };
     if (verdict.why === "foreignCa") return "foreign";
     this.#fault(`the checkpoint in entry ${index} is not a member's: ${verdict.detail}`);
     return undefined;
   }
 
   #runsOf(cluster: string, links: ReadonlyMap<number, Link>): readonly Run[] {
-    const runs: Run[] = [];
-    for (const from of [...links.keys()].filter((index) => !links.has(index - 1)).toSorted((a, b) => a - b)) {
-      const previous = runs.at(-1);
-      if (previous !== undefined) this.#fault(`entries ${previous.to + 1} to ${from - 1} are missing`);
-      runs.push(this.#runFrom(cluster, links, from));
-    }
+    const starts = [...links.keys()].filter((index) => index <= this.#range.to && !links.has(index - 1));
+    const runs = starts.toSorted((a, b) => a - b).map((from) => this.#runFrom(cluster, links, from));
+    // Another cluster's entries in the same files do not fill this one's gap.
+    for (const [at, { from }] of runs.slice(1).entries())
+      this.#fault(`entries ${(runs[at]?.to ?? 0) + 1} to ${from - 1} are missing`);
     return runs;
   }
 
   #runFrom(cluster: string, links: ReadonlyMap<number, Link>, from: number): Run {
     let [index, chain, checkpoints, foreign] = [from, from === 1 ? hex(chainGenesis) : links.get(from)?.before, 0, 0];
     let signedUpTo: number | null = null;
+    let signedIn = "";
     for (let link = links.get(index); link !== undefined; link = links.get(++index)) {
+      if (signedIn === cluster && (signedUpTo ?? 0) >= this.#range.to) break;
       if (link.before !== chain)
         this.#fault(`the chain breaks between entries ${index - 1} and ${index}: one of them was altered`);
       chain = link.after;
@@ -157,13 +181,18 @@ export class CopyProof {
       // A checkpoint for an entry before the run has nothing to be compared with.
       if (typeof link.signs !== "object" || link.signs.upTo < from) continue;
       const { upTo } = link.signs;
-      if (upTo < index && links.get(upTo)?.after === link.signs.chain) [signedUpTo, checkpoints] = [upTo, checkpoints + 1];
+      if (upTo < index && links.get(upTo)?.after === link.signs.chain)
+        [signedUpTo, signedIn, checkpoints] = [upTo, link.signs.cluster, checkpoints + 1];
       else this.#fault(`the entries up to ${upTo} are not those that a member signed in entry ${index}`);
     }
     if (foreign > (signedUpTo ?? 0))
       this.#fault(`the checkpoint in entry ${foreign} is of another CA; after a rotation of the secret, give the newest CA`);
     else if (signedUpTo === null)
       this.#fault(`no checkpoint covers entries ${from} to ${index - 1}; one follows a change within a minute`);
-    return { cluster, from, to: index - 1, chain: chain ?? "", checkpoints, signedUpTo };
+    // No digest covers a line's `cluster`, so the newest signer has to vouch for it.
+    else if (signedIn !== cluster)
+      this.#fault(`entries ${from} to ${index - 1} name cluster ${cluster}, but were signed in cluster ${signedIn}`);
+    const signedAt = links.get(signedUpTo ?? 0)?.at ?? null;
+    return { cluster, from, to: index - 1, chain: chain ?? "", checkpoints, signedUpTo, signedAt };
   }
 }

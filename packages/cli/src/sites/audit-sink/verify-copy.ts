@@ -9,6 +9,7 @@ import { readCertificates } from "../../base/pki/device-trust.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { CopyProof, entriesMax, type Run as ChainRun } from "./copy-proof.ts";
@@ -49,8 +50,12 @@ export const run: Run = async (call, shell) => {
   return exit.done;
 };
 
-const runText = ({ cluster, from, to, checkpoints, signedUpTo }: ChainRun): string =>
-  `entries ${from} to ${to} of cluster ${cluster} are unbroken; signed by members up to ${signedUpTo} (${counted(checkpoints, "checkpoint")})\n`;
+function runText({ cluster, from, to, checkpoints, signedUpTo, signedAt }: ChainRun): string {
+  const time = signedAt === null ? "" : `, written ${momentText(signedAt)} UTC`;
+  const signed = `entries ${from} to ${signedUpTo} of cluster ${cluster} are unbroken and signed by members`;
+  const rest = `not proven: ${from > 1 ? `what came before entry ${from}, and ` : ""}what came after entry ${signedUpTo}${time}`;
+  return `${signed} (${counted(checkpoints, "checkpoint")})\n${rest}; the copy goes on to ${to}\n`;
+}
 
 async function addPath(proof: CopyProof, path: string, report: (text: string) => void): Promise<void> {
   try {
@@ -79,7 +84,7 @@ async function addLines(proof: CopyProof, stream: Readable, report: () => void):
     if (proof.size > entriesMax)
       throw usage(
         `the copy has more than ${entriesMax} entries`,
-        "verify it in parts that overlap, with --from-index and --to-index",
+        "verify it in parts that share an entry, with --from-index and --to-index",
       );
     report();
   }

@@ -84,6 +84,17 @@ describe("facts", () => {
     expect(alerts("a")).toEqual([]);
   });
 
+  it("keep a split brain through a reboot, after which DRBD is not loaded at first", () => {
+    report("a", { drbd: [deviceWith({ ...apart, splitBrain: true })] });
+    report("a", { drbd: [] });
+    for (const hasFacts of [false, true]) {
+      receipt("ReportAgent", "a", { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, hasFacts });
+      byLeader({ type: "ReviewNodeFacts", id: "a" });
+    }
+    report("a", { drbd: [deviceWith(apart)] });
+    expect(alerts("a")).toContain("drbd-split-brain");
+  });
+
   it.each<[string, Partial<Facts>, string[]]>([
     ["multi-node", {}, []],
     ["recovering", { drbd: [deviceWith({ replication: "SyncSource", disk: "Inconsistent", outOfSync: true })] }, []],

@@ -15,8 +15,10 @@ import { evolveFacts, nodeFacts } from "./state.ts";
 
 function review(world: World, node: string): readonly DomainEvent[] {
   const [agent, row] = [world.get(agents, node)?.row, world.get(nodeFacts, node)?.row];
-  if (agent === undefined || agentLifecycle(agent) !== "active" || agent.report?.state.hasFacts !== true)
-    return row === undefined ? [] : [NodeFactsDropped.of(node, {})];
+  const drop = row === undefined ? [] : [NodeFactsDropped.of(node, {})];
+  if (agent === undefined || agentLifecycle(agent) !== "active") return drop;
+  // After a reboot the agent may run before DRBD is loaded.
+  if (agent.report?.state.hasFacts !== true) return row?.splitBrains.length === 0 ? drop : [];
   const isDue = agent.contact === "reachable" && row?.contact !== agent.contactIndex;
   return isDue ? [NodeFactsRequested.of(node, { contact: agent.contactIndex })] : [];
 }

@@ -3,13 +3,13 @@ import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { DrbdDevice, Facts, FactsEvent } from "./events.ts";
-import { isUnknown, peerKey } from "./protocol.ts";
+import { factLimits, isUnknown, peerKey } from "./protocol.ts";
 
 export interface FactsRow {
   /** What a report must quote to count. */
   readonly contact: number;
   readonly report: { readonly stamp: Stamp; readonly contact: number; readonly facts: Facts } | null;
-  /** By `peerKey`. DRBD names a split brain once, so it is kept here through restarts of the agent, and while DRBD cannot be read. */
+  /** By `peerKey`. DRBD names a split brain once, so it is kept here through restarts and reboots, and while DRBD cannot be read. */
   readonly splitBrains: readonly string[];
 }
 
@@ -20,8 +20,12 @@ export function resourcesOf({ report }: FactsRow): readonly string[] {
 
 export const nodeFacts: Table<FactsRow, "resource"> = { name: "node-facts", indexes: { resource: resourcesOf } };
 
-const splitBrainsOf = (device: DrbdDevice): readonly string[] =>
-  device.peers.flatMap((peer) => (peer.splitBrain ? peerKey(device, peer) : []));
+/** One whose resource is not listed stays: taking a resource down does not join its copies. */
+function splitBrainsAfter(known: readonly string[], devices: readonly DrbdDevice[]): readonly string[] {
+  const listed = new Map(devices.flatMap((device) => device.peers.map((peer) => [peerKey(device, peer), peer.splitBrain])));
+  const down = known.filter((key) => !listed.has(key)).slice(0, factLimits.devices);
+  return [...[...listed].flatMap(([key, isSplit]) => (isSplit ? key : [])), ...down];
+}
 
 export function evolveFacts(row: FactsRow | undefined, event: FactsEvent): FactsRow | undefined {
   const before = row ?? { contact: 0, report: null, splitBrains: [] };
@@ -30,7 +34,7 @@ export function evolveFacts(row: FactsRow | undefined, event: FactsEvent): Facts
       return { ...before, contact: event.contact };
     case "NodeFactsReported": {
       const { stamp, contact, facts } = event;
-      const splitBrains = isUnknown(facts.drbd) ? before.splitBrains : facts.drbd.flatMap(splitBrainsOf);
+      const splitBrains = isUnknown(facts.drbd) ? before.splitBrains : splitBrainsAfter(before.splitBrains, facts.drbd);
       return { ...before, report: { stamp, contact, facts }, splitBrains };
     }
     case "NodeFactsDropped":

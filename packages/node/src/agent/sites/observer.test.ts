@@ -1,11 +1,15 @@
-import { join } from "node:path";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { setImmediate as turn } from "node:timers/promises";
 import { Facts } from "@aether/core/internal/sites/facts/events";
 import * as Schema from "effect/Schema";
 import { build } from "esbuild";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { parseBond } from "../../host/bonds.ts";
 import { parseDrbdEvent, parseDrbdState, splitBrainIn } from "../../host/drbd.ts";
 import { parseAdapter } from "./facts/adapter.ts";
+import { Collector } from "./facts/collector.ts";
 import { Source } from "./facts/source.ts";
 
 it("an observer's work consists of readers alone", async () => {
@@ -38,6 +42,24 @@ it("reads bonds, and tells a missing partner from one that is hidden from this u
     expect(parseBond("b", text)).toMatchObject({ mode: "active-backup", up: true, primary: "eth1", active: "eth0", ports });
   const texts = [partner("02:00:00:00:00:09"), partner("00:00:00:00:00:00"), "bond b has no active aggregator\n", ""];
   expect(texts.map((text) => parseBond("b", lacp(text)).lacp?.partner)).toEqual(["02:00:00:00:00:09", null, null, undefined]);
+});
+
+it("leaves out the empty bond that the driver makes when it is loaded, but not one that has lost its ports", async () => {
+  const root = mkdtempSync(join(tmpdir(), "aether-bonds-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), `${text}\n`);
+  };
+  const bonds = { bond0: ["0x1402", "0"], bond1: ["0x1403", "0"], bond2: ["0x1402", "7"] } as const;
+  for (const [name, [flags, sent]] of Object.entries(bonds)) {
+    write(`proc/net/bonding/${name}`, "Bonding Mode: load balancing (round-robin)\nMII Status: down");
+    write(`sys/class/net/${name}/flags`, flags);
+    write(`sys/class/net/${name}/statistics/tx_packets`, sent);
+  }
+  const collector = new Collector({ root, folder: root }, { now: () => 0 });
+  while (!collector.tick()) await turn();
+  expect(collector.facts?.bonds).toMatchObject([{ name: "bond1" }, { name: "bond2" }]);
 });
 
 const version9 = `exists resource name:r0 role:Primary suspended:quorum

@@ -38,6 +38,10 @@ class Leader {
     this.#reconciler = this.#start();
   }
 
+  remove(): void {
+    this.#apply({ type: "RemoveAuditSink", id: "s" }, operator);
+  }
+
   async run(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       this.bench.now += 1_000;
@@ -111,6 +115,36 @@ it.each(["fails", "hangs"] as const)(
     expect([leader.gate, leader.row.fault, leader.got.size]).toEqual([null, null, leader.log.length]);
   },
 );
+
+it("a sink gets the entry that removes it, and none after that", async () => {
+  const leader = new Leader();
+  await leader.run(10);
+  leader.append();
+  leader.remove();
+  const { length } = leader.log;
+  await leader.run(2);
+  leader.append();
+  await leader.run(10);
+  expect(leader.got.size).toBe(length);
+});
+
+it("compaction does not open the gate of a sink that is down", async () => {
+  const leader = new Leader();
+  await leader.run(10);
+  leader.sink = "fails";
+  leader.append();
+  await leader.run(40);
+  leader.sink = "hangs";
+  for (let count = 0; count < 2; count++) leader.append();
+  leader.first = leader.log.length;
+  // The newest entry is young at each attempt, as in a busy cluster with a short log.
+  for (let second = 0; second < 20; second++) {
+    leader.append();
+    leader.first = leader.row.gap === null ? leader.log.length : leader.first;
+    await leader.run(1);
+    expect(leader.gate).not.toBeNull();
+  }
+});
 
 it("records entries that were compacted before the sink had them", async () => {
   const leader = new Leader();

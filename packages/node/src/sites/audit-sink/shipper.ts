@@ -39,20 +39,21 @@ export const auditShipper = (parts: ShipperParts): NodeController => ({
   gapMs: passMs,
   start: (context) => {
     const shipments = new Map<string, Shipment>();
+    const stopped = new AbortController();
     return {
       reconcile: () => {
         for (const [name, shipment] of shipments) {
           if (context.world.get(auditSinks, name)?.row.revision === shipment.revision) continue;
-          shipment.stop();
+          void shipment.finish();
           shipments.delete(name);
         }
         return [...context.world.all(auditSinks)].flatMap(({ id, row }) => {
-          const shipment = shipments.get(id) ?? new Shipment(parts, context, id, row);
+          const shipment = shipments.get(id) ?? new Shipment(parts, context, id, row, stopped.signal);
           shipments.set(id, shipment);
           return shipment.pass(row);
         });
       },
-      stop: () => shipments.forEach((shipment) => shipment.stop()),
+      stop: () => stopped.abort(),
     };
   },
 });
@@ -63,31 +64,46 @@ class Shipment {
   readonly #p: ShipperParts;
   readonly #context: ControllerContext;
   readonly #name: string;
-  readonly #stopped = new AbortController();
+  readonly #target: SinkTarget;
+  readonly #finished = new AbortController();
+  readonly #stopped: AbortSignal;
   /** The last entry that the sink has taken, and the last of them that was no routine. */
   #sent: number;
   #sentChange = 0;
   /** The oldest entry that it lacks. */
   #waiting: { readonly since: number; readonly isChange: boolean } | null = null;
   #hasDelivered = false;
-  #isSending = false;
+  #sending: Promise<void> | null = null;
   #failure: { readonly text: string; readonly count: number; readonly retryAt: number } | null = null;
   #reportedAt = -Infinity;
 
-  constructor(parts: ShipperParts, context: ControllerContext, name: string, row: SinkRow) {
+  constructor(parts: ShipperParts, context: ControllerContext, name: string, row: SinkRow, stopped: AbortSignal) {
     [this.#p, this.#context, this.#name] = [parts, context, name];
-    [this.revision, this.#sent] = [row.revision, row.cursor];
+    [this.revision, this.#sent, this.#target] = [row.revision, row.cursor, row.spec.target];
+    this.#stopped = AbortSignal.any([stopped, this.#finished.signal]);
   }
 
-  stop(): void {
-    this.#stopped.abort();
+  /** A target that works gets one more batch. Its copy would otherwise never tell who has removed or replaced it. */
+  async finish(): Promise<void> {
+    const { store, clusterId, send } = this.#p;
+    try {
+      if (!this.#hasDelivered || this.#failure !== null) return;
+      await this.#sending;
+      const range = await store.auditRange(this.#sent + 1, batch.entries);
+      const lines = "compacted" in range ? [] : formatBatch(clusterId, range).lines;
+      if (lines.length > 0) await send(this.#target, lines, this.#stopped);
+    } catch {
+      // No row is left that could hold the fault.
+    } finally {
+      this.#finished.abort();
+    }
   }
 
   pass(row: SinkRow): readonly Command[] {
     const now = this.#p.now();
     if (this.#p.store.applied > this.#sent) {
       this.#waiting ??= { since: now, isChange: false };
-      if (!this.#isSending && now >= (this.#failure?.retryAt ?? 0)) void this.#attempt(row);
+      if (now >= (this.#failure?.retryAt ?? 0)) this.#sending ??= this.#attempt(row);
     }
     if (this.#waiting !== null || this.#sentChange > row.cursor || row.behindSince !== null) this.#context.wakeIn(1_000);
     return this.#report(row, now);
@@ -111,7 +127,6 @@ class Shipment {
   }
 
   async #attempt(row: SinkRow): Promise<void> {
-    this.#isSending = true;
     try {
       await this.#sendBatch(row);
       this.#failure = null;
@@ -120,11 +135,11 @@ class Shipment {
       const text = errorText(error).slice(0, faultCharsMax).toWellFormed();
       this.#failure = { text, count: count + 1, retryAt: this.#p.now() + backoffMs(500, count, 15_000) };
     }
-    this.#isSending = false;
+    this.#sending = null;
     this.#context.wake();
   }
 
-  async #sendBatch({ spec, createdAt, cursor }: SinkRow): Promise<void> {
+  async #sendBatch({ createdAt, cursor }: SinkRow): Promise<void> {
     const { store, clusterId, now, send } = this.#p;
     const [began, applied] = [now(), store.applied];
     const range = await store.auditRange(this.#sent + 1, batch.entries);
@@ -132,7 +147,7 @@ class Shipment {
     const { lines, to, changes } = formatBatch(clusterId, range);
     // A new sink is not late with what happened before it was added.
     if (changes[0] !== undefined) this.#waiting = { since: Math.max(changes[0].at, createdAt), isChange: true };
-    if (lines.length > 0) await send(spec.target, lines, this.#stopped.signal);
+    if (lines.length > 0) await send(this.#target, lines, this.#stopped);
     [this.#sent, this.#sentChange, this.#hasDelivered] = [to, changes.at(-1)?.index ?? this.#sentChange, true];
     if (to >= applied) this.#waiting = store.applied > to ? { since: began, isChange: false } : null;
   }
@@ -145,7 +160,8 @@ class Shipment {
       const answer = await this.#context.submit(SkipAuditEntries.of(this.#name, { revision: this.revision, from, to }));
       if (!answer.ok) throw new Error(answer.rejection.message);
     }
-    this.#sent = to;
+    // Skipping is no delivery, and must not open the gate.
+    [this.#sent, this.#hasDelivered] = [to, false];
   }
 }
 

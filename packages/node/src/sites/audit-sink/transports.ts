@@ -4,6 +4,7 @@ import { open, type FileHandle } from "node:fs/promises";
 import { STATUS_CODES } from "node:http";
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "node:tls";
 import { exchange } from "@aether/cloud/internal/http/outbound";
 import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
@@ -60,6 +61,8 @@ let isWriting = false;
  * not created: it may be a mount that is missing. The file is opened for each batch, so it can be rotated by renaming.
  */
 async function appendToFile({ cluster, node }: Sender, { folder }: Of<"file">, lines: readonly string[]): Promise<void> {
+  // The folder that this one replaces gets its last batch now.
+  for (let waits = 0; waits < 50; waits++) if (isWriting) await sleep(100);
   if (isWriting) throw new Error("an earlier write has not ended");
   isWriting = true;
   const { O_RDWR, O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;

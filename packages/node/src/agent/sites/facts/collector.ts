@@ -5,6 +5,7 @@ import { factLimits, isUnknown, type FactSamples } from "@aether/core/internal/s
 import { readBonds } from "../../../host/bonds.ts";
 import type { DrbdState } from "../../../host/drbd.ts";
 import type { AgentClock } from "../../ports.ts";
+import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { loadAdapter, readTool } from "./adapter.ts";
 import { DrbdReader } from "./drbd-reader.ts";
 import { adapterFiles, adaptersFolder, type FactPlaces } from "./places.ts";
@@ -28,7 +29,7 @@ export class Collector {
   constructor(places: FactPlaces, clock: Pick<AgentClock, "now">) {
     [this.#places, this.#clock] = [places, clock];
     this.#reader = new DrbdReader(places.root, () => this.#drbd.hurry());
-    this.#bonds = new Source("the bonding driver", () => limitedBonds(readBonds(places.root)), kernelEveryMs, clock.now());
+    this.#bonds = new Source("the bonding driver", () => limitedBonds(usedBonds(places.root)), kernelEveryMs, clock.now());
     this.#drbd = new Source("drbdsetup", async () => limitedDrbd(await this.#reader.read()), kernelEveryMs, clock.now());
   }
 
@@ -102,6 +103,14 @@ export class Collector {
 
 const isUnlisted = ({ state, health }: Tool): boolean => state !== null && health === "unknown";
 const toolName = (file: string): string => file.slice(0, -".json".length).slice(0, factLimits.nameChars);
+
+/** Loading the driver makes an empty bond0, unless `max_bonds` is 0. A bond that is off, and never had a port that sent, is no fault. */
+const usedBonds = (root: string): readonly Bond[] =>
+  readBonds(root).filter(({ name, ports }) => {
+    const read = (file: string) => Number.parseInt(textIn(join(root, "sys/class/net", name, file)));
+    // The lowest flag is IFF_UP.
+    return ports.length > 0 || read("flags") % 2 !== 0 || read("statistics/tx_packets") !== 0;
+  });
 
 /** A member would refuse facts beyond the limits, and the last ones would stay in the log. A part of them could hide a fault. */
 function limitedBonds(bonds: readonly Bond[]): readonly Bond[] {

@@ -13,7 +13,7 @@ export interface FactsOptions extends FactPlaces, Pick<AgentPorts, "clock" | "lo
 const tickMs = { collecting: 1_000, idle: 5_000 };
 
 export class WithFacts implements Work {
-  readonly topics: Topics = [[factsTopic, () => this.#collector?.samples() ?? null]];
+  readonly topics: Topics = [[factsTopic, () => this.#collector?.samples() ?? { agesMs: {}, outOfSyncBytes: {} }]];
   readonly #inner: Work;
   readonly #o: FactsOptions;
   #hasFacts: boolean;

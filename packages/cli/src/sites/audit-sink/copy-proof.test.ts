@@ -1,0 +1,89 @@
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { deriveCa, type IssuedCertificate } from "@aether/node/internal/base/pki/cluster-ca";
+import { sign } from "@aether/node/internal/base/pki/signing";
+import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
+import { formatRecords } from "@aether/node/internal/sites/audit-sink/record";
+import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
+import { expect, it } from "vitest";
+import { CopyProof } from "./copy-proof.ts";
+
+const [home, other] = ["a".repeat(32), "b".repeat(32)];
+const ca = await deriveCa("a secret of this test", "proof");
+const member = (clusterId: string) => ca.issue({ clusterId, hosts: [], days: 1, name: "n1", role: "member" });
+const signers: Readonly<Record<string, IssuedCertificate>> = { [home]: await member(home), [other]: await member(other) };
+
+/** The lines of each entry. Every fifth is a checkpoint, and entry 2 has three parts. */
+function copyOf(length: number, clusterAt = (_index: number) => home): readonly (readonly string[])[] {
+  let chain = Buffer.from(chainGenesis).toString("hex");
+  return Array.from({ length }, (_, upTo) => {
+    const [index, before, clusterId] = [upTo + 1, chain, clusterAt(upTo + 1)];
+    const { key, certificate } = signers[clusterId]!;
+    const facts = { upTo, chain, state: "00".repeat(32), signer: "n1" };
+    const signed = { ...facts, certificate, signature: sign(key, checkpointStatement({ ...facts, clusterId })) };
+    const event: DomainEvent =
+      index % 5 === 0
+        ? { type: "CheckpointRecorded", v: 1, id: "cluster", ...signed }
+        : { type: "SettingChanged", v: 1, id: "a", ...{ value: "x".repeat(index === 2 ? 7_000 : 1) } };
+    const actor = { name: "n1", role: "member" } as const;
+    const data = encodeEntry({ at: index * 1_000, actor, cause: "test", request: null, events: [event] });
+    chain = Buffer.from(chainNext(Buffer.from(before, "hex"), index, 1, 0, data)).toString("hex");
+    return formatRecords(clusterId, before, { index, term: 1, kind: 0, data });
+  });
+}
+
+function verdict(entries: readonly (readonly string[])[], range: { from?: number; to?: number } = {}) {
+  const proof = new CopyProof(ca.certificate, { from: 0, to: Infinity, ...range });
+  for (const line of entries.flat()) proof.add(line);
+  return proof.result();
+}
+
+const faults = (...given: Parameters<typeof verdict>): string => verdict(...given).faults.join("; ");
+const copy = copyOf(22);
+const renamed = (entries: typeof copy) => entries.map((lines) => lines.map((line) => line.replace(home, other)));
+
+it("proves lines in any order, twice, and behind a syslog server's prefix", () => {
+  const lines = [...copy, ...copy].flat().map((line) => `Jan 1 n1 aether ${line}\r`);
+  expect(verdict([lines.toReversed()])).toMatchObject({ verified: true, runs: [{ from: 1, to: 22, signedUpTo: 19 }] });
+});
+
+it("tells the time of the last signed entry, which shows a copy whose end was cut off", () => {
+  expect(verdict(copy.slice(0, 12)).runs).toMatchObject([{ signedUpTo: 9, signedAt: 9_000 }]);
+});
+
+it("a range that is asked for must be there, and signed to its end", () => {
+  expect(faults(copy.slice(5), { from: 1 })).toBe("entries 1 to 5 are missing");
+  expect(faults(copy.slice(0, 12), { to: 18 })).toContain("no checkpoint covers entry 18");
+  expect(faults(copy, { to: 21 })).toContain("no checkpoint covers entry 21");
+  // Its checkpoint lies behind it, and a later gap is not its fault.
+  expect(verdict(copy.toSpliced(16, 1), { from: 6, to: 8 })).toMatchObject({
+    verified: true,
+    runs: [{ from: 6, signedUpTo: 9 }],
+  });
+});
+
+it("another cluster's id neither passes a copy off as that cluster's, nor hides a gap", () => {
+  expect(faults(renamed(copy))).toContain(`were signed in cluster ${home}`);
+  expect(verdict([...copy.slice(0, 6), ...renamed(copy.slice(12))]).verified).toBe(false);
+});
+
+it("goes on through a recovery, and misses what lies between the two clusters", () => {
+  const recovered = copyOf(22, (index) => (index < 12 ? home : other));
+  expect(verdict(recovered)).toMatchObject({ verified: true, runs: [{ cluster: home }, { cluster: other }] });
+  // The new leader sends again from the recorded cursor, under its own id.
+  expect(faults([...recovered, ...renamed(recovered.slice(3, 11))])).toBe("");
+  expect(faults(recovered.toSpliced(11, 2))).toBe("entries 12 to 13 are missing");
+});
+
+it("no changed character of a signed entry goes unnoticed", () => {
+  let seed = 1;
+  const draw = (below: number) => (seed = (seed * 48_271) % 2_147_483_647) % below;
+  const lines = copy.slice(0, 5).flat();
+  for (let round = 0; round < 300; round++) {
+    const at = draw(lines.length - 1);
+    // Base64 has spare bits at its end.
+    const [line, place] = [lines[at]!, draw(round % 2 ? 280 : lines[at]!.length - 6)];
+    const changed = `${line.slice(0, place)}${line[place] === "1" ? "2" : "1"}${line.slice(place + 1)}`;
+    expect(verdict([lines.with(at, changed)], { from: 1, to: 4 }).verified, changed).toBe(false);
+  }
+});
