@@ -180,7 +180,8 @@ describe("audit sinks", () => {
     { timeout: 200_000 },
     async () => {
       const [port, libraries] = [await freePort(), join(rsyslog, "usr/lib/x86_64-linux-gnu")];
-      const configuration = `global(processInternalMessages="on" workDirectory="${operator.folder}" DefaultNetstreamDriver="gtls" DefaultNetstreamDriverCAFile="${ca}"
+      const configuration = `global(processInternalMessages="on" workDirectory="${operator.folder}"
+  DefaultNetstreamDriver="gtls" DefaultNetstreamDriverCAFile="${ca}"
   DefaultNetstreamDriverCertFile="${cert}" DefaultNetstreamDriverKeyFile="${key}")
 module(load="imtcp" StreamDriver.Name="gtls" StreamDriver.Mode="1" StreamDriver.AuthMode="x509/certvalid")
 input(type="imtcp" address="127.0.0.1" port="${port}")
