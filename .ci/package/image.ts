@@ -77,23 +77,22 @@ export function writeOciArchive(file: string, { name, config, level }: ImageFact
     fill(files);
     const layer = execFileSync("tar", ["-c", ...fixed, "-C", files, "."], { maxBuffer: 2 ** 30 });
     const platform = { architecture: imageArch, os: "linux" };
-    const manifest = add("manifest.v1+json", {
-      schemaVersion: 2,
-      mediaType: "application/vnd.oci.image.manifest.v1+json",
-      config: add("config.v1+json", {
-        ...platform,
-        config,
-        rootfs: { type: "layers", diff_ids: [`sha256:${hash("sha256", layer)}`] },
-      }),
+    const rootfs = { type: "layers", diff_ids: [`sha256:${hash("sha256", layer)}`] };
+    const parts = {
+      config: add("config.v1+json", { ...platform, config, rootfs }),
       layers: [level === 0 ? add("layer.v1.tar", layer) : add("layer.v1.tar+gzip", gzipSync(layer, { level }))],
-    });
+    };
+    const manifest = add("manifest.v1+json", { schemaVersion: 2, mediaType: "application/vnd.oci.image.manifest.v1+json", ...parts });
     const annotations = { "io.containerd.image.name": name, "org.opencontainers.image.ref.name": name.split(":").at(-1) };
     writeFileSync(
       join(layout, "index.json"),
       JSON.stringify({ schemaVersion: 2, manifests: [{ ...manifest, platform, annotations }] }),
     );
     writeFileSync(join(layout, "oci-layout"), '{"imageLayoutVersion":"1.0.0"}');
-    execFileSync("tar", ["-cf", file, ...fixed, "-C", layout, "oci-layout", "index.json", "blobs"]);
+    // `docker load` reads only this file, unless Docker keeps its images in containerd.
+    const [Config, ...Layers] = [parts.config, ...parts.layers].map(({ digest }) => `blobs/${digest.replace(":", "/")}`);
+    writeFileSync(join(layout, "manifest.json"), JSON.stringify([{ Config, RepoTags: [name], Layers }]));
+    execFileSync("tar", ["-cf", file, ...fixed, "-C", layout, "oci-layout", "index.json", "manifest.json", "blobs"]);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
