@@ -76,7 +76,7 @@ export function convertEnvironment(c: Conversion, take: Take, secretOf: (variabl
       "changed",
       environment.place,
       `the password in ${name} becomes the secret ${secret}`,
-      "change it with: aether secret set",
+      `change it with: aether secret set ${secret} -`,
     );
     const [before, after] = [text.slice(0, password.at), text.slice(password.at + password.text.length)].map(withSecrets);
     return [[name, `${before}\${secrets:${secret}}${after}`]];
