@@ -4,7 +4,7 @@ import { TokenId } from "../agent-token/commands.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { Profile } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { between, Index, text, Timestamp } from "../../kernel/fields.ts";
+import { between, Index, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { reasonCharsMax } from "../member/events.ts";
 
 const sinceLevel3 = { v: 1, level: 3 } as const;
@@ -30,6 +30,8 @@ export const PoolFault = Schema.Struct({
   lostSnapshots: Schema.Array(text(200)).check(Schema.isMaxLength(8)),
 });
 export type PoolFault = typeof PoolFault.Type;
+
+export const IpAddress = matching(/^[\d.:a-f]{2,45}$/, "an IP address");
 
 /** What an agent says of itself. */
 export const Report = Schema.Struct({
@@ -58,6 +60,8 @@ export const Report = Schema.Struct({
   poolFaults: Schema.optionalKey(Schema.Array(PoolFault).check(Schema.isMaxLength(8))),
   /** From level 6 on: whether the host has a bond, DRBD or an adapter (sites/facts). */
   hasFacts: Schema.optionalKey(Schema.Boolean),
+  /** From level 6 on, if it can keep DRBD volumes: the address at which it replicates, and the version of its kernel's module. */
+  drbd: Schema.optionalKey(Schema.Struct({ address: IpAddress, version: text(32) })),
   /** From level 6 on, in a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
   promotions: Schema.optionalKey(
     Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),

@@ -25,13 +25,14 @@ import {
   whyNotTarget,
   whyNoTurn,
 } from "../../workloads/scheduler/migratable.ts";
-import { isShared } from "../../workloads/spec/storage.ts";
+import { migratesInPlace } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { beginStep, endTarget, type Pass } from "../operation/move-target.ts";
 import { readOperation } from "../operation/operation.ts";
 import { startOperation } from "../operation/wave-plan.ts";
 import { operations, targetId, targets, type TargetRow } from "../operation/state.ts";
 import { busyVolume, prepare, sourceFault, vmMigration, type MigrationSpec } from "./kind.ts";
+import { DrbdSecondPrimaryChanged } from "../../storage/drbd/events.ts";
 
 /** With the commit's entry on top, the guest stands still for about 150 ms. */
 const defaultPauseMs = 100;
@@ -114,7 +115,10 @@ export function decideChoice(world: World, command: typeof ChooseMigrationTarget
   if (winner !== undefined) {
     const placement = placementId(lot.workload.id, lot.source.row.slot, hash("sha256", `${bits}${command.id}`));
     const begun = beginMigration(world, command.id, lot, winner[0], { ...record, bids, placement });
-    return { events: [begun, ...beginStep(pass, lot.target, prepare)] };
+    const opened = volumesOfPlacement(world, lot.source.row).flatMap(({ id, row }) =>
+      row.drbd === undefined ? [] : DrbdSecondPrimaryChanged.of(id, { node: winner[0] }),
+    );
+    return { events: [begun, ...opened, ...beginStep(pass, lot.target, prepare)] };
   }
   if (record.bids.length > 0) return { events: renewed(pass, lot) };
   if (record.others.some(isUnheard) && at < lot.target.since + patienceMs) return nothing;
@@ -153,7 +157,7 @@ function beginMigration(world: World, id: string, lot: Lot, node: string, auctio
     ...(whenCutOff !== undefined && { whenCutOff }),
   };
   const volumes = volumesOfPlacement(world, row).flatMap(({ id: volume, row: { driver, location } }) =>
-    isShared(driver) ? [] : { id: volume, driver, ...(location !== undefined && { location }) },
+    migratesInPlace(driver) ? [] : { id: volume, driver, ...(location !== undefined && { location }) },
   );
   const [machine, { diskBytes, pooled }] = [row.report?.state.machine as Begun["machine"], volumeRoomOf(world, row)];
   const room = { volumeBytes: diskBytes, ...(pooled && { volumePools: pooled }) };
@@ -162,7 +166,7 @@ function beginMigration(world: World, id: string, lot: Lot, node: string, auctio
 
 /** What is not under QEMU does not migrate live, but follows its volumes. */
 function sourceHint(world: World, source: PlacementRow): string {
-  const volume = volumesOfPlacement(world, source).find(({ row }) => !isShared(row.driver));
+  const volume = volumesOfPlacement(world, source).find(({ row }) => !migratesInPlace(row.driver));
   if (volume === undefined || templateOf(world, source)?.vm?.engine === "qemu")
     return `see: aether workload show ${source.workload}`;
   return `it follows its volumes: aether volume migrate ${volume.id}`;

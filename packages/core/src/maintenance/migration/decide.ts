@@ -43,6 +43,8 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { operations, targetId, targets } from "../operation/state.ts";
 import { decideChoice, decideMigrate, noPlacement } from "./choose.ts";
 import { tenantChoiceRefusal } from "./tenants.ts";
+import { promotion } from "../../storage/drbd/review.ts";
+import { copyOn, isCurrent } from "../../storage/drbd/state.ts";
 
 export const migrationRules = [
   MigrateInstance.decidedBy((world, command, context) => {
@@ -148,7 +150,8 @@ function placementFault(world: World, { source, placement, target }: MigrationRo
       volume.wanted !== "kept" ||
       volume.node !== source.node ||
       volume.replica?.node === target.node ||
-      volume.promotion !== null,
+      volume.promotion !== null ||
+      (volume.driver === "drbd" && !isCurrent(world, copyOn(volume, target.node))),
   );
   return changed === undefined ? whyVolumesStay(world, row) : `the volume ${changed.id} has changed`;
 }
@@ -177,6 +180,7 @@ function commit(world: World, { id, row }: Migration, source: PlacementRow): rea
   const [{ node, incarnation }, generation] = [row.target, currentGeneration(world)?.generation ?? 1];
   const moves = volumesOfPlacement(world, source).flatMap((volume): readonly DomainEvent[] => {
     if (isShared(volume.row.driver)) return [VolumeMoved.of(volume.id, { node })];
+    if (copyOn(volume.row, node) !== undefined) return [promotion(world, volume.id, node)];
     return [VolumeMigrated.of(volume.id, { node, incarnation })];
   });
   // The guest's health, and the address that it was found to have, may have changed since the migration began.

@@ -103,8 +103,8 @@ export interface StepContext<Spec = unknown, Params = unknown> {
 }
 
 export type Verdict = Done | Waiting | Failed;
-/** `isLast`: the target needs no further step. */
-export type Done = { readonly is: "done"; readonly isLast: boolean };
+/** `isLast`: the target needs no further step. `repeats`: its steps begin again, for the next of its things. */
+export type Done = { readonly is: "done"; readonly isLast: boolean; readonly repeats?: true };
 /** `why` is a clause about the node: "it is not drained yet". */
 export type Waiting = { readonly is: "waiting"; readonly why: string };
 export type Failed = { readonly is: "failed"; readonly why: string };
@@ -115,6 +115,7 @@ export type Beginning = { readonly is: "beginning"; readonly events: readonly Do
 
 export const done: Done = { is: "done", isLast: false };
 export const finished: Done = { is: "done", isLast: true };
+export const again: Done = { is: "done", isLast: false, repeats: true };
 export const waiting = (why: string): Waiting => ({ is: "waiting", why });
 export const failed = (why: string): Failed => ({ is: "failed", why });
 export const beginning = (events: readonly DomainEvent[] = []): Beginning => ({ is: "beginning", events });

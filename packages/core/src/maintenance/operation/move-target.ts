@@ -10,7 +10,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { truncated } from "../../kernel/fields.ts";
 import type { World } from "../../kernel/world.ts";
 import * as events from "./events.ts";
-import { beginning, done, failed, waiting, type Failed, type Kind, type Step, type StepContext, type Waiting } from "./kind.ts";
+import { beginning, done, failed, waiting, type Done, type Failed, type Kind, type Step, type StepContext, type Waiting } from "./kind.ts";
 import { bootOf, departureOf, endDrain, findBlocker, isLost, isMember, silenceOf } from "./node-state.ts";
 import type { Operation } from "./operation.ts";
 import { targetId, type TargetRow } from "./state.ts";
@@ -82,8 +82,8 @@ export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
   const observe = (step: Step) => (isTogether ? observeTogether(kind, step, context) : step.observe(context));
   const verdict =
     (path[at] && observe(path[at])) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
-  const leaveStep = (isLast: boolean) => (isLast ? finish(pass, target) : beginNext(pass, target, path.slice(at + 1)));
-  const next = verdict.is === "done" ? leaveStep(verdict.isLast) : verdict;
+  const leaveStep = ({ isLast, repeats }: Done) => isLast ? finish(pass, target) : beginNext(pass, target, repeats ? path : path.slice(at + 1));
+  const next = verdict.is === "done" ? leaveStep(verdict) : verdict;
   if (next.is === "failed") return failTarget(pass, target, next.why);
   return next.is === "waiting" && context.isLate ? failTarget(pass, target, `${target.step} has timed out: ${next.why}`) : next;
 }

@@ -27,6 +27,7 @@ import {
   isReader,
   isSamePlace,
   isShared,
+  migratesInPlace,
   slotOf,
   storageOf,
   volumeIdOf,
@@ -34,7 +35,7 @@ import {
   type Storage,
   type VolumeUse,
 } from "../../workloads/spec/storage.ts";
-import { locationFaults, whyNotShared } from "../../workloads/spec/volume-rules.ts";
+import { locationFaults, whyNotDrbd, whyNotShared } from "../../workloads/spec/volume-rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
@@ -173,6 +174,10 @@ function storageRefusal(world: World, volume: Volume, storage: Storage): Rejecti
       `${id} is a root disk, and ${storage.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
       "it can change among folder, shared and nfs, or between zfs and lvm",
     );
+  if (storage.driver === "drbd" && row.driver !== "drbd") {
+    const why = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);
+    if (why !== null) return reject("conflict", `${id} cannot be on DRBD: ${why}`, "run the file again with that change");
+  }
   const lack = spec === undefined || !isShared(storage.driver) ? null : whyNotShared(spec);
   return lack === null ? null : reject("conflict", `${id} cannot be shared: ${lack}`, "run the file again with that change");
 }
@@ -182,6 +187,8 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
   const [{ id, row }, rival] = [volume, findRival(world, volume)];
   const refusal = (why: string, hint = `see: aether volume show ${id}`): Rejection => reject("conflict", why, hint);
   if (row.wanted !== "kept") return refusal(`${id} is being deleted`);
+  if (row.drbd !== undefined)
+    return refusal(`${id} has synchronous copies`, `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`);
   if (!row.used) return noDataYet(id);
   if (rival !== undefined) return refusal(rivalText(volume, rival));
   if (row.promotion !== null) return refusal(`the replica of ${id} is being promoted`);
@@ -252,5 +259,5 @@ function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }
   if (row.disks?.some(({ volume }) => volume === move.id))
     return "an attached disk cannot be mirrored, but it can be detached meanwhile";
   if (entryOfVolume(world, move.id)?.path === firmwarePath) return "that volume holds its firmware";
-  return isShared(move.to.driver) && row.singleton !== true ? "it has not started as a singleton" : null;
+  return migratesInPlace(move.to.driver) && row.singleton !== true ? "it has not started as a singleton" : null;
 }

@@ -37,6 +37,7 @@ import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { cancellation, endJob, failure, jobId, jobsOf, request, reviewVolume } from "./review.ts";
 import { declarationOf, maySeeVolume, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { disksWith, isVmJob, vmJobFault } from "./vm-jobs.ts";
+import { peersOf } from "../drbd/state.ts";
 
 const openMax = 16;
 /** The most snapshots that people may take of a volume. The other half is reserved for scheduled ones. */
@@ -147,6 +148,10 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
   const machine = row?.attachedTo ?? world.by(placements, "disk", id)[0]?.id;
   if (replacesData(task) && machine !== undefined)
     return reject("conflict", `${id} is attached to ${machine}`, `first: aether volume detach ${id}`);
+  // The new data takes the place of the logical volume below DRBD, where no peer would see it.
+  const [peer] = replacesData(task) && row !== undefined ? peersOf(row) : [];
+  if (peer !== undefined)
+    return reject("conflict", `${id} is restored only while it has one copy`, `first: aether volume remove ${id} --copy ${peer.node}`);
   if (workload === undefined)
     return usesRepository(task)
       ? reject("conflict", `${id} has no workload, and so no repository`, "attach it to a machine whose file has [backup]")

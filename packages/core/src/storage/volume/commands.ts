@@ -5,6 +5,7 @@ import { defineCommand } from "../../kernel/define.ts";
 import { between, Index, NodeName, text } from "../../kernel/fields.ts";
 import { MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
 import { Copy, Fault, Folders, InstanceName, Origin, PromotionEpoch } from "./events.ts";
+import { DrbdReport } from "../drbd/events.ts";
 
 const Failed = Schema.Struct({ fault: Fault });
 /** A node's report that it has carried out the order with this index. `unpacked` is the replica's result of a promotion. */
@@ -22,7 +23,7 @@ export const ReportVolume = defineCommand({
   id: text(128),
   fields: {
     stamp: Stamp,
-    state: Schema.Union([Schema.Struct({ deleted: Index }), Schema.Struct({ promoted: PromotionEpoch }), HolderReport]),
+    state: Schema.Union([Schema.Struct({ deleted: Index }), Schema.Struct({ promoted: PromotionEpoch }), HolderReport, Schema.Struct({ drbd: DrbdReport })]),
   },
 });
 /** Deletes the volume's data. At its next start the instance gets an empty volume, on any node. */
@@ -44,7 +45,7 @@ export const PromoteVolume = defineCommand({
 
 /**
  * Chooses between two nodes that may each have the newest data after a recovery. A tenant's operator may not: the other node's data may
- * have been another tenant's.
+ * have been another tenant's. Otherwise it chooses the primary among a volume's synchronous copies.
  */
 export const ChooseVolumeNode = defineCommand({
   type: "ChooseVolumeNode",

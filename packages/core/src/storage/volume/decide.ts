@@ -40,6 +40,8 @@ import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
 import { allCopyHolders } from "../migration/state.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
+import { chooseCopy, recordDrbdReport } from "../drbd/decide.ts";
+import { DrbdCopyRemoved } from "../drbd/events.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -54,10 +56,11 @@ export const volumeRules = [
     const volume = world.get(volumes, id);
     return volume === undefined ? noVolume(id) : choosePrimary(world, volume, node);
   }),
-  commands.ReportVolume.decidedBy((world, { id, state }, { actor }) => {
+  commands.ReportVolume.decidedBy((world, { id, stamp, state }, { actor }) => {
     const volume = world.get(volumes, id);
     if (volume === undefined || !viewersOf(volume.row).includes(actor.name)) return nothing;
     const { wanted, index } = volume.row;
+    if ("drbd" in state) return recordDrbdReport(world, volume, actor.name, stamp, state.drbd);
     if ("promoted" in state) return recordLostPromotion(world, volume, actor.name, state.promoted);
     if ("deleted" in state)
       return wanted === "deleted" && index === state.deleted ? recordDeletion(world, volume, actor.name) : nothing;
@@ -96,11 +99,14 @@ function orderDeletion(world: World, volume: Volume): Decision {
 }
 
 /** The replica finds its order to delete in the row, so the row stays until a replica that responds has deleted its copy too. */
-function recordDeletion(world: World, { id, row: { node, replica } }: Volume, reporter: string): Decision {
+function recordDeletion(world: World, { id, row }: Volume, reporter: string): Decision {
+  const { node, replica, drbd } = row;
+  const peers = drbd?.copies.flatMap((copy) => (copy.node === node ? [] : copy.node)) ?? [];
+  if (peers.includes(reporter)) return { events: [DrbdCopyRemoved.of(id, { node: reporter })] };
   if (reporter === replica?.node) return { events: [events.VolumeReplicaDropped.of(id, { unwanted: true })] };
   if (reporter !== node) return nothing;
-  if (replica !== null && isResponding(world, replica.node))
-    return reject("not_ready", `${replica.node} still has a replica of ${id}`);
+  const keeper = (replica === null ? peers : [replica.node]).find((other) => isResponding(world, other));
+  if (keeper !== undefined) return reject("not_ready", `${keeper} still has a replica of ${id}`);
   return { events: [events.VolumeDeleted.of(id, {})] };
 }
 
@@ -151,6 +157,7 @@ function recordLostPromotion(world: World, { id, row }: Volume, node: string, ep
 function choosePrimary(world: World, volume: Volume, node: string): Decision {
   const [{ id, row }, rival] = [volume, findRival(world, volume)];
   const hint = `see: aether volume show ${id}`;
+  if (rival === undefined && row.drbd !== undefined) return chooseCopy(world, volume, node);
   if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
   if (node !== row.node && node !== rival.node)
     return reject("invalid", `the data of ${id} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);

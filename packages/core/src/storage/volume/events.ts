@@ -4,6 +4,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, VolumeStorage } from "../../workloads/spec/spec.ts";
 import { snapshotNamePattern } from "../job/limits.ts";
+import { drbdEvents } from "../drbd/events.ts";
 
 const first = { v: 1, level: 3 } as const;
 
@@ -156,5 +157,6 @@ export const volumeEvents = [
   VolumeRebound,
   VolumeOriginSet,
   VolumeGrowOrdered,
+  ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

@@ -1,5 +1,6 @@
 import type { Epoch } from "../../kernel/view.ts";
 import { isOnNodeDisk, type Storage } from "../../workloads/spec/storage.ts";
+import type { DrbdOrder } from "../drbd/order.ts";
 
 /** A volume as a node's view has it, under "volume/ID". The node deletes data only on `deleted`, and then reports `{deleted: index}`. */
 export interface VolumeOrder extends Storage {
@@ -15,6 +16,8 @@ export interface VolumeOrder extends Storage {
   readonly reopened?: readonly string[];
   /** Which nodes hold a volume that is or was replicated. Former primaries and replicas get this too. */
   readonly holders?: Holders;
+  /** Its synchronous copies. Level 6. */
+  readonly drbd?: DrbdOrder;
 }
 
 export interface Holders {
@@ -41,8 +44,8 @@ export interface CopyOrder {
 export const volumeId = (workload: string, slot: string, name: string): string => `${workload}.${slot}.${name}`;
 
 /** Whether this node is its primary or its replica, and does not only keep leftovers. */
-export const isHeldBy = ({ holders }: VolumeOrder, node: string): boolean =>
-  holders === undefined || holders.primary === node || holders.replica === node;
+export const isHeldBy = ({ holders, drbd }: VolumeOrder, node: string): boolean =>
+  drbd?.copies.some((copy) => copy.node === node) ?? (holders === undefined || holders.primary === node || holders.replica === node);
 
 /** Whether its size counts against this node's disk. */
 export const takesRoomOn = (order: VolumeOrder, node: string): boolean => isOnNodeDisk(order) && isHeldBy(order, node);

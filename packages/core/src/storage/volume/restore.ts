@@ -50,7 +50,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   }),
   level: (wanted) => {
     const { driver, requestedNode, formerly } = wanted as typeof Desired.Type;
-    if (formerly !== undefined) return VolumeRebound.level;
+    if (formerly !== undefined || driver === "drbd") return VolumeRebound.level;
     return (requestedNode !== undefined ? VolumeCreated : driver === "qcow2" ? VolumeLocated : VolumeBound).level;
   },
   restore: (id, now, wanted) => {

@@ -8,6 +8,7 @@ import { volumes } from "./state.ts";
 import { VolumeShown } from "./shapes.ts";
 import { showVolume } from "./show.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
+import { RemoveVolumeCopy, ResyncVolumeCopy } from "../drbd/commands.ts";
 
 const write = { method: "POST", roles: ["operator"], success: Written } as const;
 
@@ -100,10 +101,25 @@ export const volumeRoutes = routeGroup("workloads", "What runs on the nodes.", {
   chooseVolumeNode: route({
     ...write,
     path: "/v1/volumes/{id}/choose",
-    summary: "Say which node has a volume's data, where a recovery has left two",
+    summary: "Say which node has a volume's data, where a recovery or a split brain has left two",
     params: { id: Schema.String },
     payload: Schema.Struct({ node: Schema.String }),
     command: (_world, request) => commands.ChooseVolumeNode.unparsed(request.params.id, request.payload),
+  }),
+  resyncVolumeCopy: route({
+    ...write,
+    path: "/v1/volumes/{id}/copies/{node}/resync",
+    summary: "Discard a synchronous copy that has diverged or is behind, and fill it again from the primary",
+    params: { id: Schema.String, node: Schema.String },
+    command: (_world, { params: { id, node } }) => ResyncVolumeCopy.unparsed(id, { node }),
+  }),
+  removeVolumeCopy: route({
+    ...write,
+    method: "DELETE",
+    path: "/v1/volumes/{id}/copies/{node}",
+    summary: "Delete a synchronous copy; that of a silent node is only given up",
+    params: { id: Schema.String, node: Schema.String },
+    command: (_world, { params: { id, node } }) => RemoveVolumeCopy.unparsed(id, { node }),
   }),
   deleteVolume: route({
     ...write,

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { volumeFields } from "../../workloads/scheduler/shapes.ts";
+import { copyStates, linkStates } from "../drbd/order.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
@@ -40,6 +41,16 @@ const OriginShown = Schema.Struct({
 });
 export type OriginShown = typeof OriginShown.Type;
 
+/** `link`: what the primary last said of its connection to the copy. `onTrial`: an upgrade has added it, and not adopted it yet. */
+const CopyShown = Schema.Struct({
+  node: Text,
+  state: Schema.Literals(copyStates),
+  onTrial: Schema.Boolean,
+  link: Schema.NullOr(Schema.Literals(linkStates)),
+  percent: Schema.NullOr(Count),
+  fault: TextOrNull,
+});
+
 export const VolumeShown = named(
   "Volume",
   Schema.Struct({
@@ -50,6 +61,9 @@ export const VolumeShown = named(
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
     leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
     location: Schema.optionalKey(Text),
+    /** Of a DRBD volume with more than one, the primary's first. `handover`: the node that is about to become the primary. */
+    copies: Schema.optionalKey(Schema.Array(CopyShown)),
+    handover: Schema.optionalKey(Text),
     /** A node that may have newer data than `node`, after a recovery. */
     rival: Schema.optionalKey(Text),
     /** Its writer, and the placements that read it. */

@@ -13,6 +13,7 @@ import { showOrigin } from "./origin.ts";
 import type { AttachmentShown, VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../migration/state.ts";
+import { copyOn } from "../drbd/state.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -47,6 +48,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     readers: readersOf(world, volume).map((each) => each.id),
     ...(isStandalone(id) && { standalone: showStandalone(world, volume) }),
     ...showSpareCopy(world, id),
+    ...showCopies(world, row),
   };
 }
 
@@ -78,6 +80,20 @@ function showAttachment(world: World, { id, row }: Volume): AttachmentShown | nu
   const silence = isResponding(world, node) ? undefined : `${node} does not answer`;
   const why = silence ?? answer?.why ?? (phase === "running" ? delay : `the machine is ${phase}`);
   return { instance, state: isWanted ? "attaching" : "detaching", epoch, why };
+}
+
+function showCopies(world: World, row: Volume["row"]): Pick<VolumeShown, "copies" | "handover"> {
+  if (row.drbd === undefined) return {};
+  const links = isResponding(world, row.node) ? copyOn(row, row.node)?.report?.state.links : undefined;
+  const copies = row.drbd.copies.map(({ node, state, trial, report }) => {
+    const link = links?.find((each) => each.node === node);
+    const fault = isResponding(world, node) ? (report?.state.fault ?? null) : `${node} does not answer`;
+    return { node, state, onTrial: trial !== undefined, link: link?.state ?? null, percent: link?.percent ?? null, fault };
+  });
+  return {
+    copies: copies.toSorted((a, b) => Number(b.node === row.node) - Number(a.node === row.node)),
+    ...(row.drbd.handover && { handover: row.drbd.handover.to }),
+  };
 }
 
 function showSpareCopy(world: World, volume: string): Pick<VolumeShown, "spareCopy"> {

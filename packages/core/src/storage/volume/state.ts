@@ -19,6 +19,8 @@ import {
   type Storage,
   type VolumeUse,
 } from "../../workloads/spec/storage.ts";
+import type { DrbdEvent } from "../drbd/events.ts";
+import { evolveDrbd, peersOf, withOnly, type DrbdSet } from "../drbd/state.ts";
 
 export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
@@ -47,6 +49,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
     readonly copy: Copy | null;
     readonly unpackFault: string | null;
   } | null;
+  /** Its synchronous copies, if it has more than one. */
+  readonly drbd?: DrbdSet;
   /** Why the last copy failed, or why there is no replica. */
   readonly fault: string | null;
   /** The copies of earlier replicas are not needed. */
@@ -97,7 +101,14 @@ export const lacksOrigin = ({ origin, used }: VolumeRow): boolean => origin?.bla
 export const writerOf = ({ id, row }: Pick<Volume, "id" | "row">): string =>
   row.workload ?? (isStandalone(id) ? "" : id.slice(0, id.indexOf(".")));
 
-const holdersOf = ({ node, replica }: VolumeRow): readonly string[] => (replica === null ? [node] : [node, replica.node]);
+const holdersOf = ({ node, replica, drbd }: VolumeRow): readonly string[] =>
+  drbd?.copies.map((copy) => copy.node) ?? (replica === null ? [node] : [node, replica.node]);
+const drbdKeys = ({ port, copies, secondPrimary }: DrbdSet): readonly string[] => [
+  "drbd",
+  `drbd/port/${port}`,
+  ...copies.map(({ node }) => `drbd/on/${node}`),
+  ...(secondPrimary === null ? [] : ["drbd/two-primaries"]),
+];
 /** The nodes that have the volume in their view: its holders, and those that keep leftovers of it, unless they would set shared data aside. */
 export const viewersOf = (row: VolumeRow): readonly string[] => [
   ...new Set([...holdersOf(row), ...(isShared(row.driver) ? [] : row.leftovers).map(({ node }) => node)]),
@@ -113,12 +124,16 @@ export const volumes: Table<
     workload: (row, id) => (isStandalone(id) ? [] : [writerOf({ id, row })]),
     user: ({ workload }, id) => (isStandalone(id) && workload !== undefined ? [workload] : []),
     attached: ({ attachedTo }) => (attachedTo === undefined ? [] : [attachedTo]),
-    is: ({ tenant }, id) => (isStandalone(id) ? ["standalone", `standalone/${tenant ?? ""}`] : []),
+    is: ({ tenant, driver, drbd }, id) => [
+      ...(isStandalone(id) ? ["standalone", `standalone/${tenant ?? ""}`] : []),
+      ...(driver === "drbd" ? ["driver/drbd"] : []),
+      ...(drbd === undefined ? [] : drbdKeys(drbd)),
+    ],
     name: (_row, id) => id.split(".", 1),
     node: holdersOf,
     view: viewersOf,
     kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
-    copied: ({ wanted, replica }) => (wanted === "kept" && replica?.copy ? [replica.node] : []),
+    copied: (row) => (row.wanted !== "kept" ? [] : row.replica?.copy ? [row.replica.node] : peersOf(row).map(({ node }) => node)),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
   sums: {
@@ -150,6 +165,7 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     return { ...asked, node: unbound, used: false, wanted: "kept", index, created: index, ...unreplicated };
   }
   if (row === undefined) throw new Error(`${event.type} of volume ${event.id}, which does not exist`);
+  if (isDrbdEvent(event)) return evolveDrbd(row, event, context);
   switch (event.type) {
     case "VolumeUsed":
       return { ...row, used: true };
@@ -200,6 +216,8 @@ const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: numb
   sizeBytes,
   ...(growingTo > sizeBytes && { growingTo }),
 });
+
+const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");
 
 function evolveAttachment({ delay: _delay, ...row }: VolumeRow, event: AttachmentEvent): VolumeRow {
   if (event.type === "VolumeDelayed") return event.why === null ? row : { ...row, delay: event.why };
@@ -260,7 +278,7 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
     case "VolumeLeftoversReported":
       return { ...row, leftovers: leftoversWith(row, event.node, event.folders) };
     case "VolumeRestored":
-      return { ...restoredOn(row, event.node), index, used: true, wanted: "kept" };
+      return { ...restoredOn(withOneCopy(row), event.node), index, used: true, wanted: "kept" };
     case "VolumeReclaimed":
       return reclaimed(row, event, context);
     default:
@@ -280,9 +298,15 @@ const restoredOn = (row: VolumeRow, node: string): VolumeRow =>
 /** Makes `node` the primary, after a promotion that a recovery has lost. The other holder sets its data aside. */
 function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch }, { index, at }: EventContext): VolumeRow {
   const from = holdersOf(row).find((holder) => holder !== node);
+  const promoted = { epoch, from: from ?? node, at, lossMs: null };
+  // DRBD finds out by itself whether the other copies are only behind.
+  if (row.drbd?.copies.some((copy) => copy.node === node) === true)
+    return { ...row, index, node, promoted, drbd: withOnly(row.drbd, node, "outdated", index) };
   const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
-  return { ...row, ...unreplicated, index, node, leftovers, promoted: { epoch, from: from ?? node, at, lossMs: null } };
+  return { ...withOneCopy(row), ...unreplicated, index, node, leftovers, promoted };
 }
+
+const withOneCopy = ({ drbd: _drbd, ...row }: VolumeRow): VolumeRow => row;
 
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
   const others = leftovers.filter((each) => each.node !== node);

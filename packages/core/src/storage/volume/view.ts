@@ -9,13 +9,13 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   key: volumesInView,
   to: { index: "view" },
   needs: ({ driver, location, replica, created }) => {
-    if (created !== undefined) return 6;
+    if (created !== undefined || driver === "drbd") return 6;
     if (replica !== null && (driver === "qcow2" || driver === "lvm")) return 6;
     return driver === "qcow2" || location !== undefined || (driver === "zfs" && replica !== null) ? 4 : 1;
   },
   render: (row, level): VolumeOrder => {
-    const { wanted, index, sizeBytes, used, replica, promoted, leftovers } = row;
-    const hasHolders = replica !== null || promoted !== null || leftovers.length > 0;
+    const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd } = row;
+    const hasHolders = replica !== null || promoted !== null || leftovers.length > 0 || drbd !== undefined;
     return {
       wanted,
       index,
@@ -24,6 +24,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       used,
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
+      ...(drbd && { drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) } }),
       ...(hasHolders && { holders: { ...holdersOf(row), ...(level >= 4 && { reclaims: true }) } }),
     };
   },

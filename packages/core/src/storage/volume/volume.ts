@@ -11,14 +11,18 @@ import { createRule } from "./create.ts";
 import { growRule } from "./grow.ts";
 import { placeRule } from "./place.ts";
 import { volumeRoutes } from "./routes.ts";
+import { volumeDegraded } from "../drbd/conditions.ts";
+import { drbdController } from "../drbd/controller.ts";
+import { drbdRules } from "../drbd/decide.ts";
 
 export const volume = defineNoun({
   ...volumes,
   events: volumeEvents,
-  commands: [...volumeRules, createRule, growRule, ...attachmentRules, placeRule],
+  commands: [...volumeRules, createRule, growRule, ...attachmentRules, placeRule, ...drbdRules],
   evolve: evolveVolume,
   routes: [volumeRoutes],
   view: volumeView,
   backup: volumeBackup,
-  conditions: [volumeWaits],
+  conditions: [volumeWaits, volumeDegraded],
+  controller: drbdController,
 });

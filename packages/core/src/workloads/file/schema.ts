@@ -224,7 +224,7 @@ export const sections = {
         is.oneOf(VolumeDriver),
         '"zfs"',
         '`"folder"`',
-        "Where it is kept. One that is `shared` or `nfs` moves with its instance.",
+        "Where it is kept. One that is `shared` or `nfs` moves with its instance, and `drbd` can have synchronous copies.",
       ),
       location: key(
         is.value(VolumeLocation, "an absolute path or SERVER:/EXPORT, without spaces"),

@@ -14,6 +14,8 @@ import { answerTo, withDisks } from "./disks.ts";
 import { PlacementDiskReleased, PlacementMoveRequested, PlacementReported } from "./events.ts";
 import { isActive, placements, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
+import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
+import { volumesOf } from "../../storage/volume/state.ts";
 
 export const placementRules = [
   ReportPlacement.decidedBy((world, { id, stamp, state }, { actor }) => {
@@ -41,8 +43,11 @@ export const placementRules = [
 export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;
 
-export const isTiedByData = (world: World, row: PlacementRow): boolean =>
-  row.exclusive === true && isTiedToNode(templateOf(world, row) ?? { volumes: [] });
+export function isTiedByData(world: World, row: PlacementRow): boolean {
+  const template = (row.exclusive === true ? templateOf(world, row) : undefined) ?? { volumes: [] };
+  const onDrbd = volumesOf(world, row.workload, row.slot, template.volumes.filter(({ driver }) => driver === "drbd"));
+  return isTiedToNode(template) || onDrbd.some((volume) => !peersOf(volume.row).some((copy) => isCurrent(world, copy)));
+}
 
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
   const agent = world.get(agents, node)?.row;

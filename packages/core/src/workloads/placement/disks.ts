@@ -39,6 +39,8 @@ export function whyNoDisks({ type, template }: Pick<WorkloadSpec, "type" | "temp
   if (template.vm?.engine !== "qemu") return "is no virtual machine under QEMU";
   if (template.vm.machine !== "q35") return "is a microvm, which takes no volume while it runs";
   if (type !== "service") return `is a ${type}, and only services take volumes while they run`;
+  if (!isShared(driver) && template.volumes.some((entry) => entry.driver === "drbd"))
+    return "has a DRBD volume, and could not go on at another copy with a local disk";
   // Any other placement is given up without a proof when its node is gone, and may go on writing.
   return isShared(driver) && !template.singleton ? "is no singleton, as the writer of shared storage must be" : null;
 }

@@ -23,13 +23,14 @@ import { isActive, type Placement, type PlacementRow } from "../placement/state.
 import { needsIn } from "../secret/needs.ts";
 import { needsLevel6Agent } from "../spec/level6-template.ts";
 import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
-import { isReader, isShared, isStandalone, roomFor, storageKey } from "../spec/storage.ts";
+import { isReader, isShared, isStandalone, migratesInPlace, roomFor, storageKey } from "../spec/storage.ts";
 import type { Template } from "../spec/spec.ts";
 import { tenants } from "../tenant/state.ts";
 import { workloads } from "../workload/state.ts";
 import { findCandidate, ineligibilityForNew, placementPresence } from "./eligibility.ts";
 import type { Workload } from "./instances.ts";
 import { readersOf, withoutFormerDrivers } from "./volume-claims.ts";
+import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 
 export const migrationKind = "vm-migration";
 
@@ -82,6 +83,12 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
   if (isShared(row.driver)) return null;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
   if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
+  if (row.driver === "drbd") {
+    // Two kernels must never mount one ext4.
+    if (row.drbd?.type === "folder") return `its DRBD volume ${id} is a file system, and no device`;
+    const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
+    return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
+  }
   const snapshot = (catalog?.snapshotsOn ?? row.node) === row.node ? catalog?.snapshots[0] : undefined;
   if (snapshot === undefined) return null;
   return `its volume ${id} has snapshots, which cannot move (remove each, as with: ${formatSnapshotRemoval(world, id, snapshot)})`;
@@ -98,7 +105,7 @@ export function migrationNeeds(world: World, { id, row: { spec } }: Workload, { 
     ...withoutFormerDrivers(world, { workload: id, slot: row.slot, spec }, needsIn(world, spec, id)),
     ...all.flatMap((volume) => (isStandalone(volume.id) ? attachmentNeeds(volume.row) : [])),
     ...(machine === undefined ? [] : machineNeeds(machine)),
-    ...all.map((each) => `${isShared(each.row.driver) ? "volume" : "no-volume"}:${storageKey(each.row)}:${each.id}`),
+    ...all.map((each) => `${migratesInPlace(each.row.driver) ? "volume" : "no-volume"}:${storageKey(each.row)}:${each.id}`),
   ];
 }
 
@@ -118,15 +125,17 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   if (kept !== undefined)
     return `${node} keeps a former copy of a volume (to remove it: aether volume remove ${kept.id} --kept-copy)`;
   // Such a node would set the arriving data aside.
+  const absent = volumesOfPlacement(world, source.row).find(({ row }) => row.driver === "drbd" && !isCurrent(world, copyOn(row, node)));
+  if (absent !== undefined) return `${node} has no current copy of the volume ${absent.id}`;
   const held = volumesOfPlacement(world, source.row).find(
     ({ row }) => row.replica?.node === node || row.leftovers.some((each) => each.node === node),
   );
   return held === undefined ? null : `${node} has a replica or leftovers of the volume ${held.id}`;
 }
 
-/** What its volumes take of a node. */
+/** What its volumes take of a node. A DRBD volume has its room there already. */
 export const volumeRoomOf = (world: World, source: PlacementRow): Reservation =>
-  volumesOfPlacement(world, source).reduce((sum, { row }) => plus(sum, roomFor(row, row.sizeBytes)), noReservation);
+  volumesOfPlacement(world, source).reduce((sum, { row }) => plus(sum, roomFor(row, row.driver === "drbd" ? 0 : row.sizeBytes)), noReservation);
 
 /** Why no further migration may leave the node now, or null. `counted`: all that were asked for, or only those that have begun. */
 export function whyNoTurn(world: World, node: string, counted: "requested" | "begun"): string | null {

@@ -20,6 +20,7 @@ import { isResponding, replicaAdvice } from "./volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { claimObstacle } from "./volume-claims.ts";
 import { allCopyHolders } from "../../storage/migration/state.ts";
+import { copyOn } from "../../storage/drbd/state.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -153,8 +154,9 @@ function volumeObstacle(
   const rival = findRival(world, volume);
   if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
-  const candidate = findCandidate(world, node);
-  const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
+  const [candidate, own] = [findCandidate(world, node), copyOn(volume.row, node)];
+  if (own !== undefined && own.state !== "current") return `the copy of ${id} on its primary ${node} is behind`;
+  const why = candidate === undefined || candidate.incarnation !== (own ?? candidate).incarnation ? "gone" : ineligibility(candidate, spec.constraints);
   if (why === null && node === pinned) return null;
   const advice = isResponding(world, node) ? "" : replicaAdvice(world, volume, now);
   return `${id} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;

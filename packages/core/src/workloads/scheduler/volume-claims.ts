@@ -20,7 +20,7 @@ import { asMigrated, lacksOrigin, unbound, volumes, writerOf, type Volume } from
 import { noReservation, plus, type Room } from "../bid/protocol.ts";
 import { entryFor, isPlugged, isReader, isShared, roomFor, slotOf, storageKey, storageOf, volumeIdOf } from "../spec/storage.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { hasLevel4Volumes, whyNotShared } from "../spec/volume-rules.ts";
+import { hasLevel4Volumes, whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
 import { workloadOfVolume } from "./volume-failover.ts";
 import { openMoveOf } from "../../storage/migration/state.ts";
@@ -74,6 +74,8 @@ function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | 
   if (mismatch !== null) return reject("conflict", mismatch, isReader(entry) ? "name the same driver and location" : move);
   if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
   if (entry.sizeBytes < row.sizeBytes) return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
+  if (row.drbd !== undefined)
+    return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
   return featureLevelOf(world) < 4 ? tooOld("volumes that grow") : null;
 }
 
@@ -81,7 +83,7 @@ function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | 
 function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
   if (asMigrated(entry, row) === entry || isReader(entry)) return null;
   const why =
-    entry.replication !== undefined ? "a replica needs its driver in the file" : isShared(row.driver) ? whyNotShared(spec) : null;
+    row.driver === "drbd" ? whyNotDrbd(spec, entry) : entry.replication !== undefined ? "a replica needs its driver in the file" : isShared(row.driver) ? whyNotShared(spec) : null;
   return why === null
     ? null
     : reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);
@@ -109,6 +111,7 @@ export function claimObstacle(world: World, { workload, slot, spec }: Claimant, 
   // A restore can bring back a spec from before the volume was made again.
   const mismatch = volume === undefined ? null : storageMismatch(volume, entry);
   if (mismatch !== null) return mismatch;
+  if (volume?.row.drbd?.handover != null) return `${id} is moving to its copy on ${volume.row.drbd.handover.to}`;
   if (isReader(entry) && restoreOf(world, parentOf(id))?.row.volume === id) return `${id} is being restored`;
   if (isReader(entry)) return volume?.row.used === true ? null : `there is no volume ${id} to read yet`;
   if (volume === undefined || writerOf(volume) === workload) return null;

@@ -13,6 +13,7 @@ import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { isStandalone, slotOf } from "../spec/storage.ts";
 import { findCandidate } from "./eligibility.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
+import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 
 /** The workload that the volume belongs to: see `writerOf`. */
 export const workloadOfVolume = (world: World, id: string): string =>
@@ -54,6 +55,8 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
   const show = `see: aether volume show ${id}`;
   if (rival !== undefined) return reject("conflict", rivalText(volume, rival), `first: ${choiceCommand(id, rival)}`);
   if (wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, show);
+  if (volume.row.drbd !== undefined)
+    return reject("conflict", `volume ${id} has synchronous copies`, `to go on with one: aether volume choose ${id} NODE`);
   if (replica === null || replica.copy === null) return reject("conflict", `volume ${id} has no replica with a copy`, show);
   if (!isResponding(world, replica.node, replica.incarnation))
     return reject(
@@ -74,6 +77,11 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
 /** The text about the replica that is appended to the reason why an instance waits for the volume's node. */
 export function replicaAdvice(world: World, volume: Volume, now: number): string {
   const [{ id, row }, lossMs] = [volume, estimateLossMs(world, volume, now)];
+  const peers = peersOf(row);
+  const current = peers.find((copy) => isCurrent(world, copy));
+  if (current !== undefined)
+    return `. Its copy on ${current.node} takes over if that node can run it, after a proven fence: aether fence start ${row.node} --reason TEXT`;
+  if (peers[0] !== undefined) return `. Its other copies may be behind; to go on with one: aether volume choose ${id} ${peers[0].node}`;
   if (lossMs === null) return ", and has the only copy";
   const refusal = promotionRefusal(world, volume);
   const next = refusal === null ? `to go on with it: aether volume promote ${id}` : refusal.hint;

@@ -16,13 +16,13 @@ export const firmwarePath = "firmware";
 /** The root volume, if the files are needed and it cannot hold them: it is a device, or its snapshots hold only the image. */
 export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
   if ((vm?.firmware ?? vm?.tpm) === undefined) return undefined;
-  return volumes.find(({ path, driver }) => path === "/" && ["zfs", "lvm", "qcow2"].includes(driver));
+  return volumes.find(({ path, driver }) => path === "/" && ["zfs", "lvm", "qcow2", "drbd"].includes(driver));
 }
 
 /** The volume that a file's spec gets besides its own, if any. A replicated volume must stay the only one. */
 export function firmwareVolumes(machine: Machine): readonly Volume[] {
   const root = rootWithoutFiles(machine);
-  if (root === undefined || root.replication !== undefined || machine.volumes.length >= volumesMax) return [];
+  if (root === undefined || root.replication !== undefined || root.driver === "drbd" || machine.volumes.length >= volumesMax) return [];
   const { from } = root;
   return [
     { name: "firmware", path: firmwarePath, sizeBytes: 4 * 2 ** 20, driver: "folder", ...(from !== undefined && { from }) },

@@ -23,6 +23,7 @@ const templateKeys: Readonly<Record<string, (template: Template) => boolean>> = 
   "volumes.volume": ({ volumes }) => volumes.some(({ volume }) => volume !== undefined),
   "replicate_every on qcow2 or lvm": ({ volumes }) =>
     volumes.some(({ driver, replication }) => replication !== undefined && (driver === "qcow2" || driver === "lvm")),
+  'driver = "drbd"': ({ volumes }) => volumes.some(({ driver }) => driver === "drbd"),
   "a volume without a path": ({ volumes }) => volumes.some(({ path }) => path === ""),
   host_aliases: ({ hostAliases }) => hostAliases !== undefined,
   wait_for: ({ waitFor }) => waitFor !== undefined,

@@ -24,7 +24,7 @@ export const Digest = matching(/^sha256:[0-9a-f]{64}$/, "sha256: and 64 hex digi
 export const Kind = Schema.Literals(["process", "container", "vm"]);
 export const WorkloadType = Schema.Literals(["service", "daemon", "job"]);
 export const Bytes = between(0, 2 ** 50);
-export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared", "nfs", "qcow2"]);
+export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"]);
 export const VolumeLocation = matching(/^[^\s\p{Cc}]{1,512}$/u, "a path or SERVER:/EXPORT, without spaces");
 export const MountOptions = matching(/^[\w.:=,+-]{1,256}$/, "mount options, with commas between them");
 /** A `Storage`. */

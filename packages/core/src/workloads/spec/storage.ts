@@ -2,7 +2,7 @@
 import type { Room } from "../bid/protocol.ts";
 
 export interface Storage {
-  readonly driver: "folder" | "zfs" | "lvm" | "shared" | "nfs" | "qcow2";
+  readonly driver: "folder" | "zfs" | "lvm" | "shared" | "nfs" | "qcow2" | "drbd";
   /** A folder of the node, or SERVER:/EXPORT. */
   readonly location?: string;
   /** Of an NFS mount. */
@@ -38,12 +38,15 @@ export const isPlugged = <V extends VolumeUse>(entry: V): entry is V & { readonl
 /** Every node can reach it, so it moves with its instance. */
 export const isShared = (driver: string): boolean => driver === "shared" || driver === "nfs";
 
+/** A live migration does not copy it: both nodes open the same data. */
+export const migratesInPlace = (driver: string): boolean => isShared(driver) || driver === "drbd";
+
 /** Whether its size counts as the node's reserved disk. */
 export const isOnNodeDisk = ({ driver, location }: Storage): boolean => !isShared(driver) && location === undefined;
 
 /** Its storage pool, if it is neither shared nor in the agent's data folder: "zfs", "lvm", or its location. */
 export const storagePoolOf = ({ driver, location }: Storage): string | undefined =>
-  driver === "zfs" || driver === "lvm" ? driver : isShared(driver) ? undefined : location;
+  driver === "zfs" ? driver : driver === "lvm" || driver === "drbd" ? "lvm" : isShared(driver) ? undefined : location;
 
 /** What so many bytes of a volume take of a node. */
 export function roomFor(storage: Storage, bytes: number): Room {

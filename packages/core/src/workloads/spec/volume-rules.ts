@@ -1,6 +1,6 @@
 /** What a spec's volumes must keep to. */
 import { firmwarePath } from "./firmware.ts";
-import { isReader, isShared, type Storage } from "./storage.ts";
+import { isReader, isShared, withStorage, type Storage } from "./storage.ts";
 import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./rules.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
@@ -28,13 +28,13 @@ export function* volumeFaults(spec: WorkloadSpec): Iterable<SpecFault> {
   for (const [at, volume] of template.volumes.entries()) {
     const path = ["template", "volumes", at];
     if (isPortable(volume)) {
-      const what = volume.replication === undefined ? "a shared volume" : "a replicated volume";
+      const what = isShared(volume.driver) ? "a shared volume" : "a replicated volume";
       if (type === "daemon" || template.stay === true)
         yield { path, message: `${what} is for a workload that can move`, hint: "use a plain volume" };
       else if (!template.singleton)
         yield { path: ["template", "singleton"], message: `${what} must have one writer`, hint: "write singleton = true" };
     }
-    for (const faults of [storageFaults, accessFaults, replicationFaults, standaloneFaults])
+    for (const faults of [storageFaults, accessFaults, replicationFaults, drbdFaults, standaloneFaults])
       for (const [field, message, hint] of faults(volume, spec))
         yield { path: field === null ? path : [...path, field], message, hint };
   }
@@ -90,6 +90,24 @@ function* replicationFaults({ driver, replication }: Entry, { template }: Worklo
     yield [null, "a replicated volume must be the workload's only one", "use folders in one volume, which are copied together"];
   if ((replication.maxLossMs ?? Infinity) <= replication.everyMs)
     yield [null, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence"];
+}
+
+/** Two volumes could be current on different nodes, and the instance could then start on neither. */
+function* drbdFaults(entry: Entry, { template }: WorkloadSpec): Iterable<Fault> {
+  if (entry.driver !== "drbd" || isReader(entry)) return;
+  if (template.volumes.some((other) => other !== entry && !isShared(other.driver)))
+    yield [null, "a DRBD volume must be the workload's only one, besides shared ones", "use folders or partitions in one volume"];
+  if (entry.replication !== undefined)
+    yield ["driver", "a DRBD volume is copied at each write", "leave replicate_every out; see: aether site replicate --help"];
+  if (entry.volume !== undefined) yield ["volume", "a standalone volume cannot be on DRBD", "leave it out: the instance gets its own"];
+}
+
+/** The same for a volume that a migration puts on DRBD. */
+export function whyNotDrbd(spec: WorkloadSpec, entry: Entry): string | null {
+  const moved = withStorage(entry, { driver: "drbd" });
+  const volumes = spec.template.volumes.map((each) => (each.name === entry.name ? moved : each));
+  const [fault] = drbdFaults(moved, { ...spec, template: { ...spec.template, volumes } });
+  return fault?.[1] ?? whyNotShared(spec);
 }
 
 function* standaloneFaults(entry: Entry, { type, replicas, template }: WorkloadSpec): Iterable<Fault> {

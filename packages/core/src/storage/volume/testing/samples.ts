@@ -1,6 +1,10 @@
 import * as events from "../events.ts";
+import * as drbd from "../../drbd/events.ts";
 
 const id = "db.0.data";
+const limits = { bytesPerSecond: 2 ** 25, maxLatencyMs: 50 };
+const stamp = { epoch: { generation: 1, index: 90 }, boot: "b1", sequence: 4 };
+const links = [{ node: "a2", state: "syncing", percent: 40 }] as const;
 
 export const samples = [
   events.VolumeBound.of(id, { node: "a1", driver: "folder", sizeBytes: 2 ** 30, tenant: null }),
@@ -34,4 +38,16 @@ export const samples = [
   events.VolumeAttachRefused.of("scratch", { why: "db.0 cannot take it: a1: zfs is not installed" }),
   events.VolumeReopened.of("scratch", { migration: "3e8b51d4" }),
   events.VolumeRebound.of(id, { storage: { driver: "zfs" } }),
+  drbd.DrbdConfigured.of(id, { incarnation: 5, address: "10.0.0.1", port: 17_000, limits }),
+  drbd.DrbdCopyAdded.of(id, { node: "a2", incarnation: 7, address: "10.0.0.2", slot: 1, limits }),
+  drbd.DrbdCopyMarked.of(id, { node: "a2", state: "outdated" }),
+  drbd.DrbdCopyReaddressed.of(id, { node: "a2", address: "fd00::2" }),
+  drbd.DrbdCopyReported.of(id, { node: "a1", stamp, state: { index: 88, isPrimary: true, disk: "usable", type: "folder", links, fault: null } }),
+  drbd.DrbdVerificationOrdered.of(id, { node: "a2" }),
+  drbd.DrbdCopyAdopted.of(id, { node: "a2" }),
+  drbd.DrbdSecondPrimaryChanged.of(id, { node: "a2" }),
+  drbd.DrbdHandoverOrdered.of(id, { to: "a2", isChosen: false }),
+  drbd.DrbdHandoverAbandoned.of(id, {}),
+  drbd.DrbdPromoted.of(id, { node: "a2", generation: 1, isForced: false }),
+  drbd.DrbdCopyRemoved.of(id, { node: "a1" }),
 ];
