@@ -1,0 +1,311 @@
+/**
+ * A volume's DRBD resource `aether-ID`. Its data is the logical volume `aether.drbd_ID`, and its metadata `aether.drbdmd_ID`: outside
+ * the data, so that this stays a plain disk or file system, which can be read without DRBD.
+ */
+import { createHmac } from "node:crypto";
+import { existsSync } from "node:fs";
+import { mkdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { DrbdOrder, DrbdReport } from "@aether/core/internal/storage/drbd/order";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import type { DrbdEvent } from "../../../host/drbd.ts";
+import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { noData, refuseOverfill, slow, type Disk } from "../drivers/content.ts";
+import { DataNotes } from "../drivers/data-notes.ts";
+import { markFolder, ownThreads } from "../drivers/epoch-mark.ts";
+import { volumeFolder } from "../drivers/folder.ts";
+import { isMounted, type LvmDriver } from "../drivers/lvm.ts";
+import { forgetPromotion, lostPromotions, notePromotion } from "../drivers/promotion-note.ts";
+import { checkType, wholeMiB } from "../drivers/shape.ts";
+import * as lines from "./command-lines.ts";
+import type { Action, Connection, Device, DeviceState } from "./device.ts";
+import { drbdsetup, readEvents, refuseHelper, type DrbdHost } from "./kernel.ts";
+
+export interface DevicePorts {
+  readonly host: DrbdHost;
+  readonly dataDir: string;
+  readonly lvm: LvmDriver;
+  readonly orderOf: (id: string) => VolumeOrder | undefined;
+}
+
+export const resourcePrefix = "aether-";
+export const dataOf = (id: string): string => `drbd_${id}`;
+const metadataOf = (id: string): string => `drbdmd_${id}`;
+
+const disks: Readonly<Record<string, DrbdReport["disk"]>> = {
+  UpToDate: "usable",
+  Consistent: "usable",
+  Outdated: "outdated",
+  Diskless: "missing",
+  Failed: "missing",
+  Detaching: "missing",
+};
+
+/** Minors that this process has chosen. Those below the first are left to others. */
+const chosenMinors = new Set<number>();
+const firstMinor = 1_000;
+
+export class KernelDevice implements Device {
+  connectionChanges = 0;
+  readonly #p: DevicePorts;
+  readonly #id: string;
+  readonly #notes: DataNotes;
+  #minor: number | undefined;
+  #type: Disk["type"] | undefined;
+  /** The addresses of 8.4's connection, which its events lack. */
+  #ends: readonly string[] | undefined;
+
+  constructor(ports: DevicePorts, id: string) {
+    [this.#p, this.#id] = [ports, id];
+    this.#notes = new DataNotes({ place: volumeFolder(ports.dataDir, id), files: ownThreads });
+  }
+
+  async read(order?: DrbdOrder): Promise<DeviceState | null> {
+    // Before the state: a change between the two then counts as one that came later.
+    const [{ connectionChanges }, events] = [this, await readEvents(this.#name)];
+    const [resource, device] = ["resource", "device"].map((object) => events.find((each) => each.object === object)?.fields);
+    if (resource === undefined || device === undefined) return null;
+    this.#minor = Number(device.get("minor"));
+    this.#type ??= (await this.#p.lvm.describe(dataOf(this.#id)))?.type;
+    const links = events.filter(({ object, fields }) => object === "connection" && fields.get("connection") !== "StandAlone");
+    const connections: Connection[] = [];
+    for (const link of links) connections.push(parseConnection(link, events, await this.#slotOf(link, order)));
+    // The fifth and eighth fields (Documentation/block/stat.rst).
+    const stat = (await readFile(`/sys/block/drbd${this.#minor}/stat`, "utf8").catch(() => "")).trim().split(/\s+/);
+    return {
+      isPrimary: resource.get("role") === "Primary",
+      disk: disks[device.get("disk") ?? ""] ?? "inconsistent",
+      isFrozen: (resource.get("suspended") ?? "no") !== "no",
+      type: this.#type ?? null,
+      connections,
+      connectionChanges: connectionChanges === this.connectionChanges ? connectionChanges : -this.connectionChanges,
+      writes: { count: Number(stat[4] ?? 0), ms: Number(stat[7] ?? 0) },
+    };
+  }
+
+  async perform(action: Action): Promise<void> {
+    const resource = this.#resource;
+    switch (action.do) {
+      case "prepare":
+        return this.#prepare(action);
+      case "delete":
+        return this.#deleteCopy(action.trial);
+      case "attach":
+        return this.#attach(action.slot);
+      case "configure":
+        return runAll(lines.configureLines(resource, action.settings));
+      case "connect":
+        return this.#connect(action.settings);
+      case "disconnect":
+        return this.#disconnect(action.slot);
+      case "promote":
+        await refuseHelper();
+        if (action.epoch !== null) await notePromotion(this.#p.dataDir, this.#id, action.epoch);
+        return runAll([lines.roleLine(resource, "primary", action.isAlone)]);
+      case "demote":
+        await this.#unmount();
+        return runAll([lines.roleLine(resource, "secondary")]);
+      case "resume":
+        return runAll([["resume-io", String(resource.minor)]]);
+      case "fail":
+        return this.#fail();
+      default:
+        return runAll([lines.peerLine(resource, action.do, action.slot)]);
+    }
+  }
+
+  /**
+   * Makes the only copy of a volume the primary, and makes or grows it first if a size is given. Its metadata knows of no peer, so it is made
+   * again with each change below DRBD. The note `seed` says that the data is whole although new metadata calls it Inconsistent.
+   */
+  async promoteOnlyCopy(wanted?: { readonly sizeBytes: number; readonly type: Disk["type"] }): Promise<void> {
+    const [{ lvm }, id] = [this.#p, this.#id];
+    const found = await lvm.describe(dataOf(id));
+    if (found === undefined && wanted === undefined) throw noData(id);
+    if (found !== undefined && wanted !== undefined) checkType(id, found.type, wanted.type);
+    const isTooSmall = (found?.bytes ?? 0) < wholeMiB(wanted?.sizeBytes ?? 0);
+    if (isTooSmall || (await this.#notes.values("seed")).length > 0) {
+      await this.takeDownOnlyCopy();
+      await lvm.provide(dataOf(id), wanted?.sizeBytes ?? 0, wanted?.type ?? "device");
+      await this.#makeMetadata();
+    }
+    if (((await this.read())?.disk ?? "missing") === "missing") await this.#attach(0);
+    const [state, isSeed] = [await this.read(), (await this.#notes.values("seed")).length > 0];
+    if (state?.disk !== "usable" && !isSeed)
+      throw new Error(`DRBD calls this copy of ${id} ${state?.disk}; restore a backup, or choose another node's copy`);
+    if (state?.isPrimary !== true) await this.perform({ do: "promote", isAlone: true, epoch: null });
+    await this.#notes.set("seed", null);
+  }
+
+  /** Before its logical volume is replaced or grows. */
+  async takeDownOnlyCopy(): Promise<void> {
+    const state = await this.read();
+    if (this.#p.orderOf(this.#id)?.drbd?.copies.some((copy) => copy.state !== "leaving" && copy.address !== this.#p.host.address))
+      throw new Error(`the volume ${this.#id} has other copies, which would not see the change`);
+    if (state?.isFrozen === true) throw new Error(`the volume ${this.#id} still waits for a former peer; try again`);
+    await this.#down();
+    await this.#notes.set("seed", "whole");
+  }
+
+  /** The device must be the primary. */
+  async open(prefer: Disk["type"] | null): Promise<Disk> {
+    const [type, device, point] = [this.#type ?? "device", `/dev/drbd${this.#minor}`, this.#mountPoint];
+    if (prefer !== null) checkType(this.#id, type, prefer);
+    if (type === "device") return { type, path: device };
+    await mkdir(point, { recursive: true });
+    if (!(await isMounted(point))) await runTool("mount", ["-t", "ext4", "-w", "-o", "nodev,nosuid", device, point], slow);
+    if (prefer !== null) await runTool("resize2fs", [device], slow);
+    // The data lies in a subfolder, because databases refuse a folder that holds lost+found.
+    await mkdir(join(point, "data"), { recursive: true });
+    return { type, path: join(point, "data") };
+  }
+
+  async flush(): Promise<void> {
+    if (await isMounted(this.#mountPoint)) await runTool("sync", ["--file-system", this.#mountPoint], slow);
+  }
+
+  async delete(): Promise<void> {
+    // Its peers go down at the same time, and the unmount must not wait for them.
+    const state = await this.read();
+    if (state?.isPrimary === true && (state.isFrozen || state.connections.length > 0)) await this.#fail();
+    await this.#down();
+    for (const each of [dataOf, metadataOf]) await this.#p.lvm.delete(each(this.#id));
+    for (const key of ["seed", "trial"] as const) await this.#notes.set(key, null);
+  }
+
+  async #prepare({ sizeBytes, type, trial }: Extract<Action, { do: "prepare" }>): Promise<void> {
+    const [{ lvm }, id] = [this.#p, this.#id];
+    this.#refuseIfPromoted();
+    if (await this.#isForeign(trial))
+      throw new Error(`it has other data of the volume ${id}; if that is not needed, remove the logical volume aether.${dataOf(id)}`);
+    if (trial !== undefined) await this.#notes.set("trial", String(trial));
+    await this.#notes.set("seed", null);
+    if (!(await lvm.has(dataOf(id)))) await refuseOverfill(lvm, sizeBytes, `a copy of ${id}`);
+    await this.#down();
+    await lvm.provide(dataOf(id), sizeBytes, type);
+    await this.#makeMetadata();
+  }
+
+  async #deleteCopy(trial: number | undefined): Promise<void> {
+    if (await this.#isForeign(trial)) return;
+    this.#refuseIfPromoted();
+    await this.delete();
+    await forgetPromotion(this.#p.dataDir, this.#id);
+    await ownThreads.remove(markFolder(volumeFolder(this.#p.dataDir, this.#id)));
+  }
+
+  async #isForeign(trial: number | undefined): Promise<boolean> {
+    if (trial === undefined || (await this.#notes.values("trial")).includes(String(trial))) return false;
+    return this.#p.lvm.has(dataOf(this.#id));
+  }
+
+  /** A recovery can bring back an order from before this node's promotion. */
+  #refuseIfPromoted(): void {
+    const order = this.#p.orderOf(this.#id);
+    if (order !== undefined && Object.keys(lostPromotions(this.#p.dataDir, new Map([[this.#id, order]]))).length > 0)
+      throw new Error(`it was the primary of ${this.#id} later than the cluster knows; see: aether volume show ${this.#id}`);
+  }
+
+  /** A bit for each 4 KiB and peer, and the activity log. */
+  async #makeMetadata(): Promise<void> {
+    const { bytes = 0 } = (await this.#p.lvm.describe(dataOf(this.#id))) ?? {};
+    const device = await this.#p.lvm.provide(metadataOf(this.#id), bytes / 16_384 + 2 ** 20, "device");
+    await runTool("drbdmeta", lines.metadataLine(this.#withMinor(), device, "create-md"));
+  }
+
+  async #attach(slot: number): Promise<void> {
+    const [{ lvm }, id, state] = [this.#p, this.#id, await this.read()];
+    const [data, metadata] = [await lvm.activate(dataOf(id)), await lvm.activate(metadataOf(id))];
+    const resource = this.#withMinor();
+    if (state === null) for (const line of lines.resourceLines(resource, slot)) await drbdsetup(line).catch(tolerate(/exists/));
+    await runTool("drbdmeta", lines.metadataLine(resource, metadata, "apply-al"));
+    await drbdsetup(lines.attachLine(resource, data, metadata));
+  }
+
+  async #connect(settings: Extract<Action, { do: "connect" }>["settings"]): Promise<void> {
+    await refuseHelper();
+    this.#ends = undefined;
+    // drbdsetup shows its arguments to the node's users for a moment, so each resource has a secret of its own.
+    const secret = createHmac("sha256", this.#p.host.secret).update(this.#name).digest("base64url");
+    for (const line of settings.peers.flatMap((peer) => lines.connectLines(this.#resource, settings, peer, secret)))
+      // DRBD 9 keeps the peer and the path of a connection that it has given up.
+      await (line[0] === "connect" ? drbdsetup(line) : drbdsetup(line).catch(tolerate(/exists|in use/i)));
+  }
+
+  async #disconnect(slot: number): Promise<void> {
+    const ends = this.#resource.major < 9 ? await this.#readEnds() : [];
+    this.#ends = undefined;
+    await runAll(lines.disconnectLines(this.#resource, slot, ends));
+  }
+
+  async #fail(): Promise<void> {
+    const [state, minor] = [await this.read(), String(this.#minor)];
+    for (const { slot } of state?.connections ?? []) await this.#disconnect(slot);
+    // With a disk, resume-io would let the held writes succeed, and begin a history of its own: a split brain.
+    if (state?.disk !== "missing") await drbdsetup(["detach", minor, "--force"]);
+    await drbdsetup(["resume-io", minor]);
+  }
+
+  async #down(): Promise<void> {
+    await this.#unmount();
+    if ((await readEvents(this.#name)).some(({ object }) => object === "resource")) await drbdsetup(["down", this.#name]);
+    chosenMinors.delete(this.#minor ?? -1);
+    [this.#minor, this.#type, this.#ends] = [undefined, undefined, undefined];
+  }
+
+  async #unmount(): Promise<void> {
+    if (await isMounted(this.#mountPoint)) await runTool("umount", [this.#mountPoint], slow);
+  }
+
+  async #slotOf({ fields }: DrbdEvent, order: DrbdOrder | undefined): Promise<number> {
+    if (this.#resource.major >= 9) return Number(fields.get("peer-node-id"));
+    const [own, remote] = (this.#ends ??= await this.#readEnds());
+    const copyAt = (end: string | undefined) => order?.copies.find((copy) => lines.endText(copy, order.port) === end);
+    return copyAt(own) === undefined ? -1 : (copyAt(remote)?.slot ?? -1);
+  }
+
+  async #readEnds(): Promise<readonly string[]> {
+    const shown = await drbdsetup(["show", this.#name]);
+    return ["_this_host", "_remote_host"].map(
+      (section) => new RegExp(`${section} \\{\\s*address\\s+(\\w+) (\\S+);`).exec(shown)?.slice(1).join(":") ?? "",
+    );
+  }
+
+  #withMinor(): lines.Resource {
+    for (let minor = firstMinor; this.#minor === undefined; minor++)
+      if (!chosenMinors.has(minor) && !existsSync(`/sys/block/drbd${minor}`)) chosenMinors.add((this.#minor = minor));
+    return this.#resource;
+  }
+
+  get #resource(): lines.Resource {
+    return { major: parseInt(this.#p.host.version), name: this.#name, minor: this.#minor ?? -1 };
+  }
+
+  get #name(): string {
+    return `${resourcePrefix}${this.#id}`;
+  }
+
+  get #mountPoint(): string {
+    return `/run/aether-drbd/${this.#id}`;
+  }
+}
+
+async function runAll(commands: readonly (readonly string[])[]): Promise<void> {
+  for (const words of commands) await drbdsetup(words);
+}
+
+function parseConnection({ fields }: DrbdEvent, events: readonly DrbdEvent[], slot: number): Connection {
+  const isOwn = (event: DrbdEvent): boolean => event.object === "peer-device" && event.fields.get("peer-node-id") === fields.get("peer-node-id");
+  const peer = events.find(isOwn)?.fields;
+  const replication = peer?.get("replication") ?? "Off";
+  const isPaused = peer?.get("resync-suspended")?.includes("user") === true;
+  const busy = replication.startsWith("Verify") ? "verifying" : isPaused ? "paused" : "syncing";
+  return {
+    slot,
+    isConnected: fields.get("connection") === "Connected",
+    isPeerPrimary: fields.get("role") === "Primary",
+    isPeerUpToDate: peer?.get("peer-disk") === "UpToDate",
+    activity: replication === "Off" || replication === "Established" ? "none" : busy,
+    outOfSyncBytes: 1_024 * Number(peer?.get("out-of-sync") ?? 0),
+  };
+}
