@@ -175,6 +175,8 @@ export const clientRoutes = {
     detachVolume: "POST /v1/volumes/{id}/detach",
     promoteVolume: "POST /v1/volumes/{id}/promote",
     chooseVolumeNode: "POST /v1/volumes/{id}/choose",
+    resyncVolumeCopy: "POST /v1/volumes/{id}/copies/{node}/resync",
+    removeVolumeCopy: "DELETE /v1/volumes/{id}/copies/{node}",
     deleteVolume: "DELETE /v1/volumes/{id}",
   },
   volumeBackups: {
@@ -460,6 +462,10 @@ export const clientRoutes = {
     make: "POST /v1/objects/plan",
     apply: "PUT /v1/objects",
   },
+  replicationUpgrades: {
+    plan: "GET /v1/replication-upgrade-plan",
+    start: "PUT /v1/replication-upgrades/{id}",
+  },
   siteStatus: {
     get: "GET /v1/site-status",
   },
@@ -568,6 +574,7 @@ export interface DeclaredGroups {
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
+  replicationUpgrades: typeof import("../sites/replication-upgrade/routes.ts").replicationUpgradeRoutes;
   siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
   bondFlips: typeof import("../sites/bond-flip/routes.ts").bondFlipRoutes;
   log: typeof import("../api/log-routes.ts").logRoutes;

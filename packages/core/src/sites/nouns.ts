@@ -6,9 +6,11 @@ import { flipRules } from "./bond-flip/plan.ts";
 import { bondFlipRoutes } from "./bond-flip/routes.ts";
 import { factsNoun } from "./facts/facts.ts";
 import { siteStatusRoutes } from "./status/routes.ts";
+import { replicationUpgradeKind } from "./replication-upgrade/decide.ts";
+import { replicationUpgradeRoutes } from "./replication-upgrade/routes.ts";
 
 export const sitesDomain: DomainWithKinds = {
-  routes: [siteStatusRoutes, bondFlipRoutes],
+  routes: [siteStatusRoutes, bondFlipRoutes, replicationUpgradeRoutes],
   nouns: [factsNoun, auditSink, siteProfile],
-  operationKinds: [{ ...bondFlip, rules: flipRules }],
+  operationKinds: [{ ...bondFlip, rules: flipRules }, replicationUpgradeKind],
 };

@@ -149,7 +149,15 @@ export class Agent {
     const { identity, view } = this.#stored;
     if (this.#uplink.member === null || compareEpochs(view.epoch, this.#sessionEpoch) < 0) return;
     if (this.#pause !== null) return void (this.#pause.isDue = true);
-    const { running = [], states = {}, watchdog, hasFacts, promotions = [], poolFaults = [] } = this.#p.work?.observe() ?? {};
+    const {
+      running = [],
+      states = {},
+      watchdog,
+      drbd,
+      hasFacts,
+      promotions = [],
+      poolFaults = [],
+    } = this.#p.work?.observe() ?? {};
     if (running.length >= manyWorkloads) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
@@ -167,6 +175,7 @@ export class Agent {
       ...(watchdog && { watchdog }),
       ...(this.#featureLevel >= 6 && this.#p.release !== undefined && { release: this.#p.release }),
       ...(this.#featureLevel >= 6 && hasFacts !== undefined && { hasFacts }),
+      ...(this.#featureLevel >= 6 && drbd !== undefined && { drbd }),
       ...(this.#featureLevel >= 6 && host !== undefined && { host }),
       ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
       ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),

@@ -6,9 +6,17 @@ import { monitoringModule } from "./monitoring/module.ts";
 import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
 import { factsModule } from "./sites/facts/module.ts";
+import { storageModule } from "./storage/module.ts";
 
 /** Each wraps the work of those before it. */
-const modules: readonly AgentModule[] = [workloadsModule, deliveryModule, monitoringModule, maintenanceModule, factsModule];
+const modules: readonly AgentModule[] = [
+  workloadsModule,
+  storageModule,
+  deliveryModule,
+  monitoringModule,
+  maintenanceModule,
+  factsModule,
+];
 
 export function startModules(services: AgentServices): Required<AgentPart> {
   const parts: AgentPart[] = [];

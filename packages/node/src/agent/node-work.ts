@@ -93,9 +93,9 @@ const pressureGraceMs = 5_000;
 export class NodeWork implements Work {
   readonly names: NodeNames;
   readonly pools: StoragePools;
+  readonly runtimes: Runtimes;
   readonly #o: NodeWorkOptions;
   readonly #store: TaskStore;
-  readonly #runtimes: Runtimes;
   readonly #needs: Needs;
   readonly #risks: Risks;
   readonly #meter: Meter;
@@ -142,7 +142,7 @@ export class NodeWork implements Work {
     const readSecret = secretsIn(o.folder.path);
     this.#o = o;
     this.#store = store;
-    this.#runtimes = runtimes;
+    this.runtimes = runtimes;
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {}, things: () => this.#view.things });
     this.#meter = new Meter(o.folder.path, runtimes.launcher);
@@ -212,7 +212,7 @@ export class NodeWork implements Work {
       store: this.#store,
       resources: this.#resources,
       secrets: this.#resources,
-      runtimeOf: this.#runtimes.of,
+      runtimeOf: this.runtimes.of,
       checkHealth: (task, signal, kind) =>
         checkHealth(
           this.#bridged.locate(task),
@@ -301,19 +301,19 @@ export class NodeWork implements Work {
     if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
     const inputs = { environment: await this.#resources.environmentOf(record.task), files: [], userData: undefined };
     const { task } = record;
-    return this.#sessions.add(await (await this.#runtimes.of(task)).exec(task, inputs, request), volumeIdsOf(task));
+    return this.#sessions.add(await (await this.runtimes.of(task)).exec(task, inputs, request), volumeIdsOf(task));
   }
 
   async openScreen(id: string): Promise<Duplex> {
     const record = this.#supervisor.recordOf(id);
     if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
-    const screen = await (await this.#runtimes.of(record.task)).openScreen?.(record.task);
+    const screen = await (await this.runtimes.of(record.task)).openScreen?.(record.task);
     if (screen === undefined) throw new Error("the instance has no screen");
     return screen;
   }
 
   async execInVolume(volume: VolumeAccess, command: readonly string[]): Promise<Execution> {
-    const session = await execInVolume({ node: this.#o.node, runtimes: this.#runtimes, view: () => this.#view }, volume, command);
+    const session = await execInVolume({ node: this.#o.node, runtimes: this.runtimes, view: () => this.#view }, volume, command);
     return this.#sessions.add(session, volume.writes ? [volume.id] : []);
   }
 
@@ -323,11 +323,11 @@ export class NodeWork implements Work {
   }
 
   async relieveDiskPressure(): Promise<void> {
-    const running = this.#supervisor.tasks.filter((task) => task.tenant !== null && this.#runtimes.launcher.runs(task));
+    const running = this.#supervisor.tasks.filter((task) => task.tenant !== null && this.runtimes.launcher.runs(task));
     for (const { task, why } of await this.#pressure.findEvictions(running)) {
       this.#supervisor.evict(task.id, why);
       // Its own grace period could be long enough to fill the rest.
-      await (await this.#runtimes.of(task)).stop(task, Math.min(task.template.stop.graceMs, pressureGraceMs));
+      await (await this.runtimes.of(task)).stop(task, Math.min(task.template.stop.graceMs, pressureGraceMs));
     }
   }
 
@@ -353,8 +353,8 @@ export class NodeWork implements Work {
         ...this.#o,
         link,
         dataDir: this.#o.folder.path,
-        runtimes: this.#runtimes,
-        launcher: this.#runtimes.launcher,
+        runtimes: this.runtimes,
+        launcher: this.runtimes.launcher,
         view: () => this.#view,
         copied: async (id) => this.#replicator?.idle(id),
       });
@@ -377,11 +377,11 @@ export class NodeWork implements Work {
     this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#o.folder.path, volumesOf(view)) : [];
     this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
     this.#replicator?.obey(this.#volumes);
-    if ([...this.#volumes.values()].every(({ holders }) => holders === undefined)) return;
+    if ([...this.#volumes.values()].every(({ holders, driver }) => holders === undefined || driver === "drbd")) return;
     const load = async (): Promise<void> => {
       const { Replicator } = await import("./storage/replication/replicator.ts");
       if (this.#isClosed) return;
-      const [dataDir, { launcher, driver }] = [this.#o.folder.path, this.#runtimes];
+      const [dataDir, { launcher, driver }] = [this.#o.folder.path, this.runtimes];
       this.#replicator = new Replicator({ ...this.#o, dataDir, launcher, driver, tasks: () => this.#supervisor.tasks });
       this.#replicator.obey(this.#volumes);
     };

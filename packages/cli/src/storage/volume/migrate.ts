@@ -16,7 +16,7 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { watchProgress } from "../../workloads/migration/follow.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 
-const drivers = ["folder", "zfs", "lvm", "shared", "nfs", "qcow2"] as const;
+const drivers = ["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"] as const;
 
 export const run: Run = async (call, shell) => {
   const [volume, storage, to, cold] = [call.arg("volume"), parseStorage(call), call.text("to"), call.switched("cold")];

@@ -124,6 +124,7 @@ export const agents: Table<
         : []),
       // Feature level 6 brought the checks that a node makes by itself, such as those of signatures.
       ...(agentLifecycle(row) === "active" && (row.report?.state.level ?? 6) < 6 ? ["no-guards"] : []),
+      ...(agentLifecycle(row) === "active" && row.report?.state.drbd !== undefined ? ["drbd"] : []),
       ...routingKeys(row),
     ],
   },

@@ -10,7 +10,18 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { truncated } from "../../kernel/fields.ts";
 import type { World } from "../../kernel/world.ts";
 import * as events from "./events.ts";
-import { beginning, done, failed, waiting, type Done, type Failed, type Kind, type Step, type StepContext, type Waiting } from "./kind.ts";
+import {
+  beginning,
+  done,
+  failed,
+  waiting,
+  type Done,
+  type Failed,
+  type Kind,
+  type Step,
+  type StepContext,
+  type Waiting,
+} from "./kind.ts";
 import { bootOf, departureOf, endDrain, findBlocker, isLost, isMember, silenceOf } from "./node-state.ts";
 import type { Operation } from "./operation.ts";
 import { targetId, type TargetRow } from "./state.ts";

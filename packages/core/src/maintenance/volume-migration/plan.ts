@@ -188,7 +188,10 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
   const refusal = (why: string, hint = `see: aether volume show ${id}`): Rejection => reject("conflict", why, hint);
   if (row.wanted !== "kept") return refusal(`${id} is being deleted`);
   if (row.drbd !== undefined)
-    return refusal(`${id} has synchronous copies`, `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`);
+    return refusal(
+      `${id} has synchronous copies`,
+      `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`,
+    );
   if (!row.used) return noDataYet(id);
   if (rival !== undefined) return refusal(rivalText(volume, rival));
   if (row.promotion !== null) return refusal(`the replica of ${id} is being promoted`);

@@ -48,7 +48,8 @@ function findTurn(context: Context): Turn | string {
   if (planned === undefined) return "its volumes have their copies already";
   if (volume?.row.wanted !== "kept" || volume.row.driver !== "drbd") return `${planned.id} was deleted`;
   if (volume.row.node !== planned.from) return `${planned.id} has moved to ${volume.row.node}`;
-  const isPlanned = copiesOf(volume.row) + planned.to.length === context.spec.copies && volume.row.sizeBytes === planned.sizeBytes;
+  const isPlanned =
+    copiesOf(volume.row) + planned.to.length === context.spec.copies && volume.row.sizeBytes === planned.sizeBytes;
   return isPlanned ? { ...context, planned, volume } : `${planned.id} has changed since the plan`;
 }
 
@@ -157,7 +158,8 @@ function observeLink({ world, volume }: Turn, node: string): Verdict {
   const [{ row }, link, unsure] = [volume, linkTo(world, volume.row, node), whyPrimaryUnsure(world, volume)];
   if (unsure !== null) return waiting(unsure);
   if (link?.state === "in-sync") return done;
-  if (link?.state === "differs") return failed(`blocks on ${node} differ from those on ${row.node}; check both disks and the link`);
+  if (link?.state === "differs")
+    return failed(`blocks on ${node} differ from those on ${row.node}; check both disks and the link`);
   if (link?.state === "syncing") return waiting(`${node} has ${link.percent ?? 0} %`);
   const [fault] = [row.node, node].flatMap((each) => reportOf(world, row, each)?.fault ?? []);
   return waiting(fault ?? `${row.node} is not connected to ${copyOn(row, node)?.address} port ${row.drbd?.port} yet`);

@@ -37,7 +37,11 @@ export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan 
   const lacking = world.by(volumes, "is", "driver/drbd").filter(({ row }) => row.wanted === "kept" && copiesOf(row) < copies);
   const ids = [...new Set(request.volumes ?? lacking.map(({ id }) => id))].toSorted();
   if (ids.length === 0)
-    return reject("conflict", `no DRBD volume has fewer than ${copies} copies`, 'write driver = "drbd" in [[volumes]]; see: aether volume list');
+    return reject(
+      "conflict",
+      `no DRBD volume has fewer than ${copies} copies`,
+      'write driver = "drbd" in [[volumes]]; see: aether volume list',
+    );
   const [planned, added]: [PlannedVolume[], Map<string, number>] = [[], new Map()];
   for (const id of ids.slice(0, volumesMax)) {
     const volume = world.get(volumes, id);
@@ -54,7 +58,8 @@ export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan 
     if (excess !== null) return reject("conflict", `with these copies, ${excess.detail}`, `see: aether tenant show ${tenant}`);
   }
   const { syncBytesPerSecond = 50 * 2 ** 20, syncMaxLatencyMs = 50 } = thresholdsOf(world);
-  const { bytesPerSecond = clamp(syncBytesPerSecond, 250 * 1_024, 2 ** 32), maxLatencyMs = clamp(syncMaxLatencyMs, 1, 60_000) } = request;
+  const { bytesPerSecond = clamp(syncBytesPerSecond, 250 * 1_024, 2 ** 32), maxLatencyMs = clamp(syncMaxLatencyMs, 1, 60_000) } =
+    request;
   return { spec: { copies, limits: { bytesPerSecond, maxLatencyMs }, volumes: planned }, notes: listNotes(world, ids.length) };
 }
 
@@ -63,7 +68,9 @@ function listNotes(world: World, count: number): readonly string[] {
   return [
     ...(count > volumesMax ? [`${count - volumesMax} more volumes are left for another upgrade`] : []),
     ...(voters < 3
-      ? [`the cluster has ${voters} of the 3 members that it needs to outlast one: if a member's box dies, nothing fails over, and writes to the other copy freeze`]
+      ? [
+          `the cluster has ${voters} of the 3 members that it needs to outlast one: if a member's box dies, nothing fails over, and writes to the other copy freeze`,
+        ]
       : []),
   ];
 }
@@ -75,13 +82,20 @@ function volumeRefusal(world: World, volume: Volume, copies: number): Rejection 
   if (row.wanted !== "kept") return refusal("is being deleted");
   if (!row.used) return refusal("has no data yet", "wait until its instance runs");
   if (copiesOf(row) >= copies) return refusal(`has ${copiesOf(row)} copies already`);
-  if ((entryOfVolume(world, id)?.sizeBytes ?? 0) > row.sizeBytes) return refusal("is about to grow", "wait until its instance has restarted");
+  if ((entryOfVolume(world, id)?.sizeBytes ?? 0) > row.sizeBytes)
+    return refusal("is about to grow", "wait until its instance has restarted");
   const stray = row.drbd?.copies.find(({ trial, state }) => trial !== undefined && state !== "leaving");
   if (stray !== undefined)
-    return refusal(`has an unfinished copy on ${stray.node}`, `see: aether operation list; else: aether volume remove ${id} --copy ${stray.node}`);
+    return refusal(
+      `has an unfinished copy on ${stray.node}`,
+      `see: aether operation list; else: aether volume remove ${id} --copy ${stray.node}`,
+    );
   const leaving = row.drbd?.copies.find(({ state }) => state === "leaving");
   if (leaving !== undefined)
-    return refusal(`waits for ${leaving.node} to delete its copy`, `if that node is dead: aether volume remove ${id} --copy ${leaving.node}`);
+    return refusal(
+      `waits for ${leaving.node} to delete its copy`,
+      `if that node is dead: aether volume remove ${id} --copy ${leaving.node}`,
+    );
   const degraded = whyDegraded(world, volume);
   if (degraded !== null) return refusal(`is degraded: ${degraded}`);
   if (!isResponding(world, row.node)) return refusal(`is on ${row.node}, which does not answer`);
@@ -115,7 +129,9 @@ function choosePeers(world: World, volume: Volume, { copies, to }: UpgradeReques
   const others = [...new Set(to ?? world.by(agents, "has", "drbd").map((each) => each.id))]
     .filter((node) => node !== row.node && copyOn(row, node) === undefined)
     .toSorted();
-  const { fit = [], unfit = [] } = Object.groupBy(others, (node) => (whyNotPeer(world, volume, node, copies) === null ? "fit" : "unfit"));
+  const { fit = [], unfit = [] } = Object.groupBy(others, (node) =>
+    whyNotPeer(world, volume, node, copies) === null ? "fit" : "unfit",
+  );
   const needed = copies - copiesOf(row);
   const isNear = (node: string): number => Number(domainOf(node) === domainOf(row.node));
   if (fit.length >= needed) return fit.toSorted((a, b) => isNear(a) - isNear(b)).slice(0, needed);

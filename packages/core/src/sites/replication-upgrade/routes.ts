@@ -8,7 +8,10 @@ import { planUpgrade } from "./plan.ts";
 import { UpgradeSpec } from "./spec.ts";
 
 const Text = Schema.String;
-const PlanShown = named("ReplicationUpgradePlan", Schema.Struct({ ...UpgradeSpec.fields, digest: Text, notes: Schema.Array(Text) }));
+const PlanShown = named(
+  "ReplicationUpgradePlan",
+  Schema.Struct({ ...UpgradeSpec.fields, digest: Text, notes: Schema.Array(Text) }),
+);
 export type UpgradePlanShown = typeof PlanShown.Type;
 
 const [names, count] = [Schema.optionalKey(Text), Schema.optionalKey(Count)];
@@ -39,7 +42,8 @@ export const replicationUpgradeRoutes = routeGroup("replicationUpgrades", "More 
     path: "/v1/replication-upgrades/{id}",
     roles: ["operator"],
     summary: "Start the operation that adds the copies; the id is 8 hex digits of the caller's choice",
-    description: "It waits for the approval of two people. `digest` is the first. `/v1/operations/{id}` shows, approves and cancels it.",
+    description:
+      "It waits for the approval of two people. `digest` is the first. `/v1/operations/{id}` shows, approves and cancels it.",
     params: { id: Text },
     payload: Schema.Struct(upgradeFields),
     success: Written,

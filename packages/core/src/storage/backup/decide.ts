@@ -151,7 +151,11 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
   // The new data takes the place of the logical volume below DRBD, where no peer would see it.
   const [peer] = replacesData(task) && row !== undefined ? peersOf(row) : [];
   if (peer !== undefined)
-    return reject("conflict", `${id} is restored only while it has one copy`, `first: aether volume remove ${id} --copy ${peer.node}`);
+    return reject(
+      "conflict",
+      `${id} is restored only while it has one copy`,
+      `first: aether volume remove ${id} --copy ${peer.node}`,
+    );
   if (workload === undefined)
     return usesRepository(task)
       ? reject("conflict", `${id} has no workload, and so no repository`, "attach it to a machine whose file has [backup]")

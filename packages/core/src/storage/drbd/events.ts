@@ -21,6 +21,7 @@ const LinkReport = Schema.Struct({
 export const DrbdReport = Schema.Struct({
   index: Index,
   isPrimary: Schema.Boolean,
+  needsToBeAlone: Schema.Boolean,
   disk: Schema.Literals(diskStates),
   type: Schema.NullOr(Schema.Literals(["folder", "device"])),
   links: listOf(LinkReport, 16),

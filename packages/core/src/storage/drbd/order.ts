@@ -68,6 +68,8 @@ export interface LinkReport {
 export interface DrbdReport {
   readonly index: number;
   readonly isPrimary: boolean;
+  /** The primary is frozen, or not promoted, until the order awaits no other copy. */
+  readonly needsToBeAlone: boolean;
   readonly disk: (typeof diskStates)[number];
   readonly type: DrbdOrder["type"];
   readonly links: readonly LinkReport[];

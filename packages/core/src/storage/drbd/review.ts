@@ -35,12 +35,15 @@ export function reviewDrbd(world: World, volume: Volume): Events {
   const [step] = drbd.copies.flatMap((copy) => reviewCopy(world, volume, copy) ?? []);
   if (step !== undefined) return [step];
   if (drbd.secondPrimary !== null)
-    return isMigratingTo(world, volume, drbd.secondPrimary) ? [] : [events.DrbdSecondPrimaryChanged.of(volume.id, { node: null })];
+    return isMigratingTo(world, volume, drbd.secondPrimary)
+      ? []
+      : [events.DrbdSecondPrimaryChanged.of(volume.id, { node: null })];
   return drbd.handover === null ? orderHandover(world, volume) : reviewHandover(world, volume, drbd.handover);
 }
 
 export const isPresent = (world: World, { node, incarnation }: DrbdCopy): boolean => isResponding(world, node, incarnation);
-const hasLeft = (world: World, { node, incarnation }: DrbdCopy): boolean => findCandidate(world, node)?.incarnation !== incarnation;
+const hasLeft = (world: World, { node, incarnation }: DrbdCopy): boolean =>
+  findCandidate(world, node)?.incarnation !== incarnation;
 
 /** Whether the primary's host is proven off, or is no node any more. Its instance's end is proven apart from this. */
 export function isPrimaryOff(world: World, row: VolumeRow): boolean {
@@ -72,7 +75,9 @@ function nextOfPrimary(world: World, row: VolumeRow, copy: DrbdCopy): CopyState 
 }
 
 function nextOfPeer(world: World, row: VolumeRow, copy: DrbdCopy): CopyState | null {
-  const [own, link] = [reportOf(world, row, copy.node), linkTo(world, row, copy.node)?.state];
+  const [own, told] = [reportOf(world, row, copy.node), linkTo(world, row, copy.node)?.state];
+  // DRBD goes on without all its peers or none. So of three copies, the one that is still in sync is outdated for a moment too.
+  const link = told === "in-sync" && reportOf(world, row, row.node)?.needsToBeAlone === true ? "lost" : told;
   if (copy.state === "diverged") return null;
   if (copy.state === "preparing") return own?.disk === "inconsistent" ? "outdated" : null;
   // Only a primary with all the data may leave a peer behind.

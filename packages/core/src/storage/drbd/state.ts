@@ -18,7 +18,8 @@ export interface DrbdSet extends DrbdOrder {
   readonly copies: readonly DrbdCopy[];
 }
 
-export const copyOn = ({ drbd }: VolumeRow, node: string): DrbdCopy | undefined => drbd?.copies.find((copy) => copy.node === node);
+export const copyOn = ({ drbd }: VolumeRow, node: string): DrbdCopy | undefined =>
+  drbd?.copies.find((copy) => copy.node === node);
 
 /** The copies besides the primary's, without those that are being deleted. */
 export const peersOf = ({ drbd, node }: VolumeRow): readonly DrbdCopy[] =>
@@ -34,7 +35,9 @@ export const isCurrent = (world: World, copy: DrbdCopy | undefined): boolean =>
 /** The node's answer to the volume's present order. */
 export function reportOf(world: World, row: VolumeRow, node: string): DrbdReport | undefined {
   const { stamp, state } = copyOn(row, node)?.report ?? {};
-  return state?.index === row.index && stamp?.epoch.generation === (currentGeneration(world)?.generation ?? 1) ? state : undefined;
+  return state?.index === row.index && stamp?.epoch.generation === (currentGeneration(world)?.generation ?? 1)
+    ? state
+    : undefined;
 }
 
 /** The primary's word on its connection to the node. */
@@ -58,7 +61,11 @@ export function evolveDrbd(row: VolumeRow, event: DrbdEvent, { index, at }: Even
   if (event.type === "DrbdConfigured") {
     const { incarnation, address, port, limits } = event;
     const own = { node: row.node, incarnation, address, slot: 0, state: "current", since: index, report: null } as const;
-    return { ...row, index, drbd: { port, type: null, copies: [own], limits, handover: null, secondPrimary: null, isForced: false } };
+    return {
+      ...row,
+      index,
+      drbd: { port, type: null, copies: [own], limits, handover: null, secondPrimary: null, isForced: false },
+    };
   }
   const { drbd, ...rest } = row;
   if (drbd === undefined) throw new Error(`${event.type} of volume ${event.id}, which has one copy`);

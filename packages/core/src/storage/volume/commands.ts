@@ -23,7 +23,12 @@ export const ReportVolume = defineCommand({
   id: text(128),
   fields: {
     stamp: Stamp,
-    state: Schema.Union([Schema.Struct({ deleted: Index }), Schema.Struct({ promoted: PromotionEpoch }), HolderReport, Schema.Struct({ drbd: DrbdReport })]),
+    state: Schema.Union([
+      Schema.Struct({ deleted: Index }),
+      Schema.Struct({ promoted: PromotionEpoch }),
+      HolderReport,
+      Schema.Struct({ drbd: DrbdReport }),
+    ]),
   },
 });
 /** Deletes the volume's data. At its next start the instance gets an empty volume, on any node. */

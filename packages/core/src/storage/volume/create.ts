@@ -36,7 +36,8 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   if (featureLevelOf(world) < VolumeCreated.level)
     return reject("feature_level", "standalone volumes need feature level 6", "see: aether cluster upgrade --help");
   if (!sees(actor, tenant)) return reject("forbidden", `${actor.name} may not act for tenant ${tenant}`, "leave the tenant out");
-  if (driver === "drbd") return reject("invalid", "a standalone volume cannot be on DRBD", "declare it in its workload's [[volumes]]");
+  if (driver === "drbd")
+    return reject("invalid", "a standalone volume cannot be on DRBD", "declare it in its workload's [[volumes]]");
   for (const [, message, hint] of locationFaults(asked)) return reject("invalid", message, hint);
   const [known, host] = [world.get(volumes, id), node === undefined ? undefined : findCandidate(world, node)];
   const refusal =

@@ -45,7 +45,8 @@ export const volumeId = (workload: string, slot: string, name: string): string =
 
 /** Whether this node is its primary or its replica, and does not only keep leftovers. */
 export const isHeldBy = ({ holders, drbd }: VolumeOrder, node: string): boolean =>
-  drbd?.copies.some((copy) => copy.node === node) ?? (holders === undefined || holders.primary === node || holders.replica === node);
+  drbd?.copies.some((copy) => copy.node === node) ??
+  (holders === undefined || holders.primary === node || holders.replica === node);
 
 /** Whether its size counts against this node's disk. */
 export const takesRoomOn = (order: VolumeOrder, node: string): boolean => isOnNodeDisk(order) && isHeldBy(order, node);

@@ -24,7 +24,9 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       used,
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
-      ...(drbd && { drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) } }),
+      ...(drbd && {
+        drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
+      }),
       ...(hasHolders && { holders: { ...holdersOf(row), ...(level >= 4 && { reclaims: true }) } }),
     };
   },

@@ -15,7 +15,6 @@ import { PlacementDiskReleased, PlacementMoveRequested, PlacementReported } from
 import { isActive, placements, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
-import { volumesOf } from "../../storage/volume/state.ts";
 
 export const placementRules = [
   ReportPlacement.decidedBy((world, { id, stamp, state }, { actor }) => {
@@ -45,7 +44,12 @@ export const isMovable = (world: World, row: PlacementRow): boolean =>
 
 export function isTiedByData(world: World, row: PlacementRow): boolean {
   const template = (row.exclusive === true ? templateOf(world, row) : undefined) ?? { volumes: [] };
-  const onDrbd = volumesOf(world, row.workload, row.slot, template.volumes.filter(({ driver }) => driver === "drbd"));
+  const onDrbd = volumesOf(
+    world,
+    row.workload,
+    row.slot,
+    template.volumes.filter(({ driver }) => driver === "drbd"),
+  );
   return isTiedToNode(template) || onDrbd.some((volume) => !peersOf(volume.row).some((copy) => isCurrent(world, copy)));
 }
 

@@ -125,7 +125,9 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   if (kept !== undefined)
     return `${node} keeps a former copy of a volume (to remove it: aether volume remove ${kept.id} --kept-copy)`;
   // Such a node would set the arriving data aside.
-  const absent = volumesOfPlacement(world, source.row).find(({ row }) => row.driver === "drbd" && !isCurrent(world, copyOn(row, node)));
+  const absent = volumesOfPlacement(world, source.row).find(
+    ({ row }) => row.driver === "drbd" && !isCurrent(world, copyOn(row, node)),
+  );
   if (absent !== undefined) return `${node} has no current copy of the volume ${absent.id}`;
   const held = volumesOfPlacement(world, source.row).find(
     ({ row }) => row.replica?.node === node || row.leftovers.some((each) => each.node === node),
@@ -135,7 +137,10 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
 
 /** What its volumes take of a node. A DRBD volume has its room there already. */
 export const volumeRoomOf = (world: World, source: PlacementRow): Reservation =>
-  volumesOfPlacement(world, source).reduce((sum, { row }) => plus(sum, roomFor(row, row.driver === "drbd" ? 0 : row.sizeBytes)), noReservation);
+  volumesOfPlacement(world, source).reduce(
+    (sum, { row }) => plus(sum, roomFor(row, row.driver === "drbd" ? 0 : row.sizeBytes)),
+    noReservation,
+  );
 
 /** Why no further migration may leave the node now, or null. `counted`: all that were asked for, or only those that have begun. */
 export function whyNoTurn(world: World, node: string, counted: "requested" | "begun"): string | null {

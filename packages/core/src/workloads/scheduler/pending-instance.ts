@@ -156,7 +156,10 @@ function volumeObstacle(
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
   const [candidate, own] = [findCandidate(world, node), copyOn(volume.row, node)];
   if (own !== undefined && own.state !== "current") return `the copy of ${id} on its primary ${node} is behind`;
-  const why = candidate === undefined || candidate.incarnation !== (own ?? candidate).incarnation ? "gone" : ineligibility(candidate, spec.constraints);
+  const why =
+    candidate === undefined || candidate.incarnation !== (own ?? candidate).incarnation
+      ? "gone"
+      : ineligibility(candidate, spec.constraints);
   if (why === null && node === pinned) return null;
   const advice = isResponding(world, node) ? "" : replicaAdvice(world, volume, now);
   return `${id} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;

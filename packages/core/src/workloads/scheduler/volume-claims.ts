@@ -83,7 +83,13 @@ function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | 
 function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
   if (asMigrated(entry, row) === entry || isReader(entry)) return null;
   const why =
-    row.driver === "drbd" ? whyNotDrbd(spec, entry) : entry.replication !== undefined ? "a replica needs its driver in the file" : isShared(row.driver) ? whyNotShared(spec) : null;
+    row.driver === "drbd"
+      ? whyNotDrbd(spec, entry)
+      : entry.replication !== undefined
+        ? "a replica needs its driver in the file"
+        : isShared(row.driver)
+          ? whyNotShared(spec)
+          : null;
   return why === null
     ? null
     : reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);

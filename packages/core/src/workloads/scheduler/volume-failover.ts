@@ -81,7 +81,8 @@ export function replicaAdvice(world: World, volume: Volume, now: number): string
   const current = peers.find((copy) => isCurrent(world, copy));
   if (current !== undefined)
     return `. Its copy on ${current.node} takes over if that node can run it, after a proven fence: aether fence start ${row.node} --reason TEXT`;
-  if (peers[0] !== undefined) return `. Its other copies may be behind; to go on with one: aether volume choose ${id} ${peers[0].node}`;
+  if (peers[0] !== undefined)
+    return `. Its other copies may be behind; to go on with one: aether volume choose ${id} ${peers[0].node}`;
   if (lossMs === null) return ", and has the only copy";
   const refusal = promotionRefusal(world, volume);
   const next = refusal === null ? `to go on with it: aether volume promote ${id}` : refusal.hint;

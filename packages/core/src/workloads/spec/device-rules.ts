@@ -22,7 +22,12 @@ export function* deviceFaults(template: Template): Iterable<Fault> {
     yield {
       path: ["volumes", volumes.indexOf(root), "driver"],
       message: `on ${root.driver}, UEFI's variables and the TPM take a further volume, which this machine cannot have`,
-      hint: root.driver === "drbd" ? "boot it by BIOS, or use shared storage" : root.replication === undefined ? "remove a volume" : "to replicate the root disk, leave the driver out",
+      hint:
+        root.driver === "drbd"
+          ? "boot it by BIOS, or use shared storage"
+          : root.replication === undefined
+            ? "remove a volume"
+            : "to replicate the root disk, leave the driver out",
     };
   if (vm !== undefined && kept !== undefined && kept.driver !== "folder")
     yield {

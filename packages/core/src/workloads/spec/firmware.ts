@@ -22,7 +22,8 @@ export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
 /** The volume that a file's spec gets besides its own, if any. A replicated volume must stay the only one. */
 export function firmwareVolumes(machine: Machine): readonly Volume[] {
   const root = rootWithoutFiles(machine);
-  if (root === undefined || root.replication !== undefined || root.driver === "drbd" || machine.volumes.length >= volumesMax) return [];
+  if (root === undefined || root.replication !== undefined || root.driver === "drbd" || machine.volumes.length >= volumesMax)
+    return [];
   const { from } = root;
   return [
     { name: "firmware", path: firmwarePath, sizeBytes: 4 * 2 ** 20, driver: "folder", ...(from !== undefined && { from }) },

@@ -99,7 +99,8 @@ function* drbdFaults(entry: Entry, { template }: WorkloadSpec): Iterable<Fault> 
     yield [null, "a DRBD volume must be the workload's only one, besides shared ones", "use folders or partitions in one volume"];
   if (entry.replication !== undefined)
     yield ["driver", "a DRBD volume is copied at each write", "leave replicate_every out; see: aether site replicate --help"];
-  if (entry.volume !== undefined) yield ["volume", "a standalone volume cannot be on DRBD", "leave it out: the instance gets its own"];
+  if (entry.volume !== undefined)
+    yield ["volume", "a standalone volume cannot be on DRBD", "leave it out: the instance gets its own"];
 }
 
 /** The same for a volume that a migration puts on DRBD. */

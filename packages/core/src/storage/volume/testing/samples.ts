@@ -42,7 +42,11 @@ export const samples = [
   drbd.DrbdCopyAdded.of(id, { node: "a2", incarnation: 7, address: "10.0.0.2", slot: 1, limits }),
   drbd.DrbdCopyMarked.of(id, { node: "a2", state: "outdated" }),
   drbd.DrbdCopyReaddressed.of(id, { node: "a2", address: "fd00::2" }),
-  drbd.DrbdCopyReported.of(id, { node: "a1", stamp, state: { index: 88, isPrimary: true, disk: "usable", type: "folder", links, fault: null } }),
+  drbd.DrbdCopyReported.of(id, {
+    node: "a1",
+    stamp,
+    state: { index: 88, isPrimary: true, needsToBeAlone: false, disk: "usable", type: "folder", links, fault: null },
+  }),
   drbd.DrbdVerificationOrdered.of(id, { node: "a2" }),
   drbd.DrbdCopyAdopted.of(id, { node: "a2" }),
   drbd.DrbdSecondPrimaryChanged.of(id, { node: "a2" }),

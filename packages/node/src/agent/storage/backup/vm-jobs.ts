@@ -21,7 +21,7 @@ type Work = (over: AbortSignal) => Promise<void>;
 type Step = (meet: () => Promise<void>) => Promise<void>;
 
 /** These take a snapshot, and roll back to one, without a copy that could be made ahead. */
-const isPooled = ({ driver }: JobVolume): boolean => driver === "zfs" || driver === "lvm";
+const isPooled = ({ driver }: JobVolume): boolean => ["zfs", "lvm", "drbd"].includes(driver);
 
 export async function carryOutVmJob(job: Job): Promise<void> {
   const { task, disks = [] } = job.order;

@@ -33,7 +33,8 @@ export interface Situation {
 /** A copy that falls behind is at risk until it has caught up, so that is not held to an upgrade's rate. */
 const repairBytesPerSecond = 100 * 2 ** 20;
 
-export const ownCopy = ({ node, order }: Situation): CopyOrder | undefined => order.drbd?.copies.find((copy) => copy.node === node);
+export const ownCopy = ({ node, order }: Situation): CopyOrder | undefined =>
+  order.drbd?.copies.find((copy) => copy.node === node);
 export const otherCopies = ({ node, order }: Situation): readonly CopyOrder[] =>
   order.drbd?.copies.filter((copy) => copy.node !== node) ?? [];
 export const connectionTo = ({ state }: Situation, { slot }: CopyOrder): Connection | undefined =>
@@ -60,7 +61,8 @@ export function needsToBeAlone(at: Situation): boolean {
   return mayBePrimary(at) && (peers.length === 0 || !peers.every((copy) => isInSync(at, copy)));
 }
 
-const mayBeAlone = (at: Situation): boolean => (ownCopy(at)?.state ?? "current") === "current" && !otherCopies(at).some(isAwaited);
+const mayBeAlone = (at: Situation): boolean =>
+  (ownCopy(at)?.state ?? "current") === "current" && !otherCopies(at).some(isAwaited);
 
 /** The most urgent first. Each is safe by itself, since one that has failed is passed over for a while. */
 export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
@@ -69,7 +71,8 @@ export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
   if (state?.isPrimary === true && !isWriter(at) && !mayBePrimary(at)) return;
   const isLinked = own !== undefined && mayConnect(own);
   const peers = isLinked ? otherCopies(at).filter(mayConnect) : [];
-  for (const { slot } of state?.connections ?? []) if (peers.every((copy) => copy.slot !== slot)) yield { do: "disconnect", slot };
+  for (const { slot } of state?.connections ?? [])
+    if (peers.every((copy) => copy.slot !== slot)) yield { do: "disconnect", slot };
   if (own === undefined || order.drbd === undefined) return;
   if (own.state === "leaving" || own.state === "preparing") {
     const [{ trial }, { type }] = [own, order.drbd];
@@ -81,7 +84,11 @@ export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
   if (state === null || state.disk === "missing") yield { do: "attach", slot: own.slot };
   // A secondary without a disk could take any peer's data for the newest.
   if (state === null || (state.disk === "missing" && !state.isPrimary)) return;
-  const settings = settingsOf(order.drbd, own, peers.filter((copy) => connectionTo(at, copy) !== undefined));
+  const settings = settingsOf(
+    order.drbd,
+    own,
+    peers.filter((copy) => connectionTo(at, copy) !== undefined),
+  );
   for (const peer of peers)
     if (connectionTo(at, peer) === undefined && !memory.splitBrains.has(peer.slot))
       yield { do: "connect", slot: peer.slot, settings: { ...settings, peers: [peer] } };

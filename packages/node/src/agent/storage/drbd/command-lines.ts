@@ -40,9 +40,19 @@ export const attachLine = ({ major, minor }: Resource, data: string, metadata: s
 /** The policies for a split brain are DRBD's default, which is to disconnect. */
 export function connectLines({ major, name }: Resource, settings: Settings, peer: End, secret: string): readonly Words[] {
   const [ends, id] = [[settings.own, peer].map((end) => endText(end, settings.port)), String(peer.slot)];
-  const options = ["--protocol=C", "--verify-alg=sha256", "--cram-hmac-alg=sha256", `--shared-secret=${secret}`, twoPrimaries(settings)];
+  const options = [
+    "--protocol=C",
+    "--verify-alg=sha256",
+    "--cram-hmac-alg=sha256",
+    `--shared-secret=${secret}`,
+    twoPrimaries(settings),
+  ];
   if (major < 9) return [["connect", name, ...ends, ...options]];
-  return [["new-peer", name, id, `--_name=copy${id}`, fencing, ...options], ["new-path", name, id, ...ends], ["connect", name, id]];
+  return [
+    ["new-peer", name, id, `--_name=copy${id}`, fencing, ...options],
+    ["new-path", name, id, ...ends],
+    ["connect", name, id],
+  ];
 }
 
 const twoPrimaries = ({ allowsTwoPrimaries }: Settings): string => `--allow-two-primaries=${allowsTwoPrimaries ? "yes" : "no"}`;
@@ -57,16 +67,26 @@ export function configureLines({ major, name, minor }: Resource, settings: Setti
       ["net-options", name, String(slot), twoPrimaries(settings)],
     ]);
   const endsOf = (peer: End): Words => [settings.own, peer].map((end) => endText(end, settings.port));
-  return [["disk-options", String(minor), ...rates], ...settings.peers.map((peer) => ["net-options", ...endsOf(peer), twoPrimaries(settings)])];
+  return [
+    ["disk-options", String(minor), ...rates],
+    ...settings.peers.map((peer) => ["net-options", ...endsOf(peer), twoPrimaries(settings)]),
+  ];
 }
 
 /** With force, because an orderly disconnect outdates the secondary's disk and lets the primary go on. `ends`: for 8.4. */
 export const disconnectLines = ({ major, name }: Resource, slot: number, ends: Words): readonly Words[] =>
   major < 9
     ? [["disconnect", ...ends, "--force"]]
-    : [["disconnect", name, String(slot), "--force"], ["del-peer", name, String(slot)]];
+    : [
+        ["disconnect", name, String(slot), "--force"],
+        ["del-peer", name, String(slot)],
+      ];
 
-export function peerLine({ major, name, minor }: Resource, command: "verify" | "pause-sync" | "resume-sync", slot: number): Words {
+export function peerLine(
+  { major, name, minor }: Resource,
+  command: "verify" | "pause-sync" | "resume-sync",
+  slot: number,
+): Words {
   // A verification would otherwise begin where the last one was cut short.
   return [command, ...(major < 9 ? [String(minor)] : [name, String(slot), "0"]), ...(command === "verify" ? ["--start=0"] : [])];
 }

@@ -22,7 +22,8 @@ export class DrbdDriver implements DiskDriver {
   constructor(ports: FollowerPorts, dataDir: string, host: DrbdHost) {
     this.#node = ports.node;
     this.#deviceOf = (id) => {
-      const device = this.#devices.get(id) ?? new KernelDevice({ host, dataDir, lvm: this.#lvm, orderOf: this.followers.orderOf }, id);
+      const device =
+        this.#devices.get(id) ?? new KernelDevice({ host, dataDir, lvm: this.#lvm, orderOf: this.followers.orderOf }, id);
       this.#devices.set(id, device);
       return device;
     };

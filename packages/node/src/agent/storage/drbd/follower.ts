@@ -162,7 +162,8 @@ export class Follower {
 
   #followLatency({ order, state }: Situation): void {
     const [now, last, memory] = [this.#p.clock.now(), this.#sample, this.#memory];
-    if (state === null || (last !== undefined && now < last.at + (memory.isBackingOff ? backOff.restMs : backOff.sampleMs))) return;
+    if (state === null || (last !== undefined && now < last.at + (memory.isBackingOff ? backOff.restMs : backOff.sampleMs)))
+      return;
     const count = state.writes.count - (last?.count ?? Infinity);
     const isSlow = count > 0 && (state.writes.ms - (last?.ms ?? 0)) / count > (order.drbd?.limits.maxLatencyMs ?? Infinity);
     memory.isBackingOff = isSlow && !memory.isBackingOff;
@@ -194,7 +195,8 @@ export class Follower {
     const [{ node, slot }, link] = [copy, connectionTo(at, copy)];
     if (link?.isConnected !== true) return { node, state: this.#memory.splitBrains.has(slot) ? "split-brain" : "lost" };
     const verification = this.#memory.verifications.get(slot);
-    if (isInSync(at, copy)) return { node, state: "in-sync", ...(verification?.hasPassed === true && { verified: verification.of }) };
+    if (isInSync(at, copy))
+      return { node, state: "in-sync", ...(verification?.hasPassed === true && { verified: verification.of }) };
     const isLevel = at.state?.disk === "usable" && link.isPeerUpToDate && ["none", "verifying"].includes(link.activity);
     // Each new report is an entry in the log, so progress has steps of 5 %.
     const percent = 5 * Math.max(0, Math.floor(20 * (1 - link.outOfSyncBytes / at.order.sizeBytes)));

@@ -177,7 +177,9 @@ export class KernelDevice implements Device {
     const [{ lvm }, id] = [this.#p, this.#id];
     this.#refuseIfPromoted();
     if (await this.#isForeign(trial))
-      throw new Error(`it has other data of the volume ${id}; if that is not needed, remove the logical volume aether.${dataOf(id)}`);
+      throw new Error(
+        `it has other data of the volume ${id}; if that is not needed, remove the logical volume aether.${dataOf(id)}`,
+      );
     if (trial !== undefined) await this.#notes.set("trial", String(trial));
     await this.#notes.set("seed", null);
     if (!(await lvm.has(dataOf(id)))) await refuseOverfill(lvm, sizeBytes, `a copy of ${id}`);
@@ -295,7 +297,8 @@ async function runAll(commands: readonly (readonly string[])[]): Promise<void> {
 }
 
 function parseConnection({ fields }: DrbdEvent, events: readonly DrbdEvent[], slot: number): Connection {
-  const isOwn = (event: DrbdEvent): boolean => event.object === "peer-device" && event.fields.get("peer-node-id") === fields.get("peer-node-id");
+  const isOwn = (event: DrbdEvent): boolean =>
+    event.object === "peer-device" && event.fields.get("peer-node-id") === fields.get("peer-node-id");
   const peer = events.find(isOwn)?.fields;
   const replication = peer?.get("replication") ?? "Off";
   const isPaused = peer?.get("resync-suspended")?.includes("user") === true;

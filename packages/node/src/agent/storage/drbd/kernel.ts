@@ -23,7 +23,8 @@ export const drbdsetup = (words: readonly string[]): Promise<string> => runTool(
 /** Loads the module. Throws what the node lacks. */
 export async function openDrbd(): Promise<DrbdHost> {
   const [given, secret] = [process.env["AETHER_DRBD"]?.trim() ?? "", process.env["AETHER_DRBD_SECRET"]?.trim() ?? ""];
-  if (isIP(given) === 0 || given.includes("%")) throw new Error("AETHER_DRBD is not the IP address at which this node replicates");
+  if (isIP(given) === 0 || given.includes("%"))
+    throw new Error("AETHER_DRBD is not the IP address at which this node replicates");
   if (secret.length < secretCharsMin)
     throw new Error(`AETHER_DRBD_SECRET must have at least ${secretCharsMin} characters, and be the same on all nodes`);
   if (!existsSync("/proc/drbd")) await runTool("modprobe", ["drbd", `usermode_helper=${noHelper}`]);
@@ -40,7 +41,9 @@ export async function openDrbd(): Promise<DrbdHost> {
 export async function refuseHelper(): Promise<void> {
   const helper = (await readFile(helperFile, "utf8")).trim();
   if (helper !== noHelper)
-    throw new Error(`DRBD calls ${helper} for resources that something else manages; Aether needs the module for itself, with usermode_helper=${noHelper}`);
+    throw new Error(
+      `DRBD calls ${helper} for resources that something else manages; Aether needs the module for itself, with usermode_helper=${noHelper}`,
+    );
 }
 
 export async function readEvents(resource: string): Promise<readonly DrbdEvent[]> {
@@ -54,16 +57,21 @@ export function watchEvents(onEvent: (event: DrbdEvent | null) => void): () => v
   let child: ChildProcess | undefined;
   let timer: NodeJS.Timeout | undefined;
   const start = (): void => {
-    const started = (child = spawn("drbdsetup", ["events2", "all"], { env: toolEnvironment(), stdio: ["ignore", "pipe", "ignore"] }));
+    const started = (child = spawn("drbdsetup", ["events2", "all"], {
+      env: toolEnvironment(),
+      stdio: ["ignore", "pipe", "ignore"],
+    }));
     createInterface({ input: started.stdout }).on("line", (line) => {
       const event = parseDrbdEvent(line);
       if (event.verb !== "exists" || event.object === "-") onEvent(event.verb === "exists" ? null : event);
     });
-    started.on("error", () => {}).once("close", () => {
-      if (child === undefined) return;
-      onEvent(null);
-      timer = setTimeout(start, restartMs).unref();
-    });
+    started
+      .on("error", () => {})
+      .once("close", () => {
+        if (child === undefined) return;
+        onEvent(null);
+        timer = setTimeout(start, restartMs).unref();
+      });
   };
   start();
   return () => {

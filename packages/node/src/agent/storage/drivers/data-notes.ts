@@ -8,9 +8,9 @@ import { markFolder, type MarkFiles } from "./epoch-mark.ts";
 
 /**
  * `tenant`: "" for none. `node`: who writes at a `location`. `began`: "empty" until the first backup or restore. `incoming`: the migration
- * that fills it, until its commit. `made`: the epoch for which it was made.
+ * that fills it, until its commit. `made`: the epoch for which it was made. `seed` and `trial`: see drbd/kernel-device.ts.
  */
-type Key = "tenant" | "node" | "began" | "incoming" | "made" | MigrationKey;
+type Key = "tenant" | "node" | "began" | "incoming" | "made" | "seed" | "trial" | MigrationKey;
 /** Of a volume's migration (docs/internals/storage/volume-migration.md#notes). */
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
 

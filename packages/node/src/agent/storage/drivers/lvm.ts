@@ -66,20 +66,25 @@ export class LvmDriver implements DiskDriver {
   isBeingRestored = async (id: string): Promise<boolean> => (await this.#volumes()).has(restoredOf(id));
 
   async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
-    const [name, bytes] = [nameOf(id), wholeMiB(sizeBytes)];
-    const found = (await this.#finishRestore(id)).get(name);
+    const [name, found] = [nameOf(id), await this.describe(id)];
     const type = found?.type ?? prefer;
     checkType(id, type, prefer);
-    if (found === undefined) {
-      // It gets its name when it is complete, so a volume with data is never formatted.
-      await this.#create(temporaryName(id), bytes, type);
-      await lvm("lvrename", this.#group, temporaryName(id), name);
-    } else await this.#grow(id, found, bytes);
+    await this.#makeOrGrow(id, found, wholeMiB(sizeBytes), type);
     const disk = await this.#open(name, type);
     // Resizing at every attach also covers a logical volume that grew in an earlier call which was cut short.
     if (found !== undefined && type === "folder") await runTool("resize2fs", [this.#device(name)], slow);
     return disk;
   }
+
+  describe = async (id: string): Promise<LogicalVolume | undefined> => (await this.#finishRestore(id)).get(nameOf(id));
+
+  /** Makes or grows the volume for a driver above this one, and mounts nothing. Resolves with its device. */
+  async provide(id: string, sizeBytes: number, type: Disk["type"]): Promise<string> {
+    await this.#makeOrGrow(id, await this.describe(id), wholeMiB(sizeBytes), type);
+    return this.activate(id);
+  }
+
+  activate = (id: string): Promise<string> => this.#activate(nameOf(id)).then(() => this.#device(nameOf(id)));
 
   async attachReader(id: string): Promise<Disk> {
     const found = (await this.#volumes()).get(nameOf(id));
@@ -119,7 +124,13 @@ export class LvmDriver implements DiskDriver {
     );
     const idOf = (name: string): string => name.slice(nameOf("").length);
     const usedBy = new Map(volumes.map(({ name, usedBytes }) => [idOf(name), usedBytes]));
-    const lostSnapshots = volumes.flatMap(({ name, isInvalid }) => (isInvalid ? idOf(name).replace("+", "@") : []));
+    const lostSnapshots = volumes.flatMap(({ name, isInvalid }) =>
+      isInvalid
+        ? idOf(name)
+            .replace(/^drbd_/, "")
+            .replace("+", "@")
+        : [],
+    );
     if (!this.#pool) {
       const [totalBytes = 0, freeBytes = 0] = await numbersOf("vgs", "vg_size,vg_free", this.#group);
       return { name: `the volume group ${this.#group}`, totalBytes, freeBytes, reserveBytes: 0, usedBy, lostSnapshots };
@@ -235,6 +246,13 @@ export class LvmDriver implements DiskDriver {
     return this.#volumes();
   }
 
+  async #makeOrGrow(id: string, found: LogicalVolume | undefined, bytes: number, type: Disk["type"]): Promise<void> {
+    if (found !== undefined) return this.#grow(id, found, bytes);
+    // It gets its name when it is complete, so a volume with data is never formatted.
+    await this.#create(temporaryName(id), bytes, type);
+    await lvm("lvrename", this.#group, temporaryName(id), nameOf(id));
+  }
+
   async #create(name: string, bytes: number, type: Disk["type"]): Promise<void> {
     await this.#remove(name);
     const size = this.#pool ? ["--thinpool", this.#pool, "--virtualsize"] : ["--size"];
@@ -331,4 +349,5 @@ export class LvmDriver implements DiskDriver {
   #mountPoint = (name: string): string => `/run/aether-lvm/${this.#group}/${name.replace(/^aether\./, "")}`;
 }
 
-const isMounted = async (point: string): Promise<boolean> => (await readFile("/proc/mounts", "utf8")).includes(` ${point} `);
+export const isMounted = async (point: string): Promise<boolean> =>
+  (await readFile("/proc/mounts", "utf8")).includes(` ${point} `);

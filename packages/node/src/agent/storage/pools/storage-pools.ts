@@ -96,7 +96,8 @@ export class StoragePools {
     const pool = this.#readings.get(key)?.pool;
     if (pool === undefined) return { name: key, capacity: "unknown" };
     const usedBy = (id: string, order: VolumeOrder): number =>
-      pool.usedBy.get(id) ?? foldersOf(id, order).reduce((sum, folder) => sum + (this.#folderBytes.get(folder) ?? 0), 0);
+      pool.usedBy.get(order.driver === "drbd" ? `drbd_${id}` : id) ??
+      foldersOf(id, order).reduce((sum, folder) => sum + (this.#folderBytes.get(folder) ?? 0), 0);
     const ours = this.#heldIn(pool).reduce((sum, [id, order]) => sum + Math.min(order.sizeBytes, usedBy(id, order)), 0);
     return { name: pool.name, capacity: Math.max(0, Math.min(pool.totalBytes, pool.freeBytes + ours) - pool.reserveBytes) };
   }

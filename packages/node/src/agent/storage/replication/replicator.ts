@@ -73,7 +73,8 @@ export class Replicator {
       this.#parts.delete(id);
     }
     for (const [id, { wanted, index, holders, ...storage }] of orders) {
-      if (wanted !== "kept" || holders === undefined) continue;
+      // A DRBD secondary's data is live, and must never be set aside.
+      if (wanted !== "kept" || holders === undefined || storage.driver === "drbd") continue;
       const known = this.#parts.get(id);
       const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
       this.#parts.set(id, part);

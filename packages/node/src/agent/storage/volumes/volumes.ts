@@ -164,6 +164,10 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
   if (isShared(entry.driver)) {
     if (!hasData) throw new Error(`the data of volume ${id} is missing`);
     await refuseForeignData(notes, id, tenant, false);
+  } else if (entry.driver === "drbd") {
+    // Its copy is here already, and the driver waits until the order lets it be a second primary.
+    if (!hasData || volumesInView.get(sources.view(), id)?.drbd === undefined)
+      throw new Error(`the node has no copy of the volume ${id}`);
   } else {
     if (hasData && !(await notes.values("incoming")).includes(migration))
       throw new Error(`the node has other data of the volume ${id}; delete that there, or choose another node`);

@@ -30,6 +30,8 @@ export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => t
 export class Runtimes {
   readonly launcher: Launcher;
   readLogin: ReadLogin = async () => null;
+  /** Unlike the other drivers it has a state, so the agent's module `storage` makes it once. */
+  drbd: () => Promise<DiskDriver> = () => Promise.reject(new Error("AETHER_DRBD names no address at which this node replicates"));
   readonly #dataDir: string;
   readonly #made = new Map<unknown, unknown>();
 
@@ -40,7 +42,8 @@ export class Runtimes {
 
   of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
   /** `storage` is a volume's order, or its entry in a template. */
-  driver = (storage: Storage): Promise<DiskDriver> => loadDriver(this.#dataDir, storage);
+  driver = (storage: Storage): Promise<DiskDriver> =>
+    storage.driver === "drbd" ? this.drbd() : loadDriver(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
 
   /** The needs `machine-type` and `machine-cpu`, of a migration. */

@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { MachineRecord } from "@aether/core/internal/workloads/placement/machine-record";
-import { isReader, isShared } from "@aether/core/internal/workloads/spec/storage";
+import { isReader, migratesInPlace } from "@aether/core/internal/workloads/spec/storage";
 import type { Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { dataDisks, prepareDisks, rootDisk } from "./disks.ts";
@@ -39,7 +39,7 @@ export async function continueGuest(monitor: Monitor): Promise<void> {
 }
 
 /** Both nodes open the same data, so a migration must neither make nor copy it. */
-export const staysInPlace = (entry: Entry): boolean => isShared(entry.driver) || isReader(entry);
+export const staysInPlace = (entry: Entry): boolean => migratesInPlace(entry.driver) || isReader(entry);
 
 export async function prepareEmptyDisks(task: Task, machine: MachineRecord, signal: AbortSignal): Promise<void> {
   const { template, volumes } = task;
