@@ -462,16 +462,16 @@ export const clientRoutes = {
     make: "POST /v1/objects/plan",
     apply: "PUT /v1/objects",
   },
-  replicationUpgrades: {
-    plan: "GET /v1/replication-upgrade-plan",
-    start: "PUT /v1/replication-upgrades/{id}",
-  },
   siteStatus: {
     get: "GET /v1/site-status",
   },
   bondFlips: {
     plan: "POST /v1/site/bond-flips/plan",
     start: "PUT /v1/site/bond-flips/{id}",
+  },
+  replicationUpgrades: {
+    plan: "GET /v1/replication-upgrade-plan",
+    start: "PUT /v1/replication-upgrades/{id}",
   },
   log: {
     history: "GET /v1/history/{noun}/{id...}",
@@ -574,9 +574,9 @@ export interface DeclaredGroups {
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
-  replicationUpgrades: typeof import("../sites/replication-upgrade/routes.ts").replicationUpgradeRoutes;
   siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
   bondFlips: typeof import("../sites/bond-flip/routes.ts").bondFlipRoutes;
+  replicationUpgrades: typeof import("../sites/replication-upgrade/routes.ts").replicationUpgradeRoutes;
   log: typeof import("../api/log-routes.ts").logRoutes;
   feeds: typeof import("../api/log-routes.ts").feedRoutes;
   member: typeof import("../api/member-routes.ts").memberRoutes;

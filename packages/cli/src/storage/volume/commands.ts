@@ -70,13 +70,24 @@ export const volumeCommands: readonly CommandSpec[] = [
   },
   {
     path: ["volume", "choose"],
-    summary: "Say which node has a volume's data, after a recovery",
-    about: "The instance waits for this when another node says that it took the volume over later. Nothing is deleted.",
+    summary: "Say which node has a volume's data, after a recovery or a split brain",
+    about:
+      "The instance waits for this when another node says that it took the volume over later. Of a DRBD volume, the chosen copy becomes the primary, even if it is behind. Nothing is deleted.",
     examples: [{ line: "aether volume choose db.0.data a2", about: "" }],
     args: [volumeArgument, { name: "node", about: "one of the two that `aether volume show` names" }],
     flags: [yes],
     outputs: tableAndJson,
     load: () => import("./choose.ts"),
+  },
+  {
+    path: ["volume", "resync"],
+    summary: "Discard a DRBD copy that has diverged, and fill it again from the primary",
+    about: "This ends a split brain. To keep the other side's data instead, first: aether volume choose VOLUME NODE.",
+    examples: [{ line: "aether volume resync db.0.data a2", about: "what only a2 has is lost" }],
+    args: [volumeArgument, { name: "node", about: "whose copy is overwritten", completion: "node" }],
+    flags: [yes],
+    outputs: tableAndJson,
+    load: () => import("./resync.ts"),
   },
   {
     path: ["volume", "remove"],
@@ -90,6 +101,7 @@ export const volumeCommands: readonly CommandSpec[] = [
     args: [volumeArgument],
     flags: [
       { name: "snapshot", kind: "text", placeholder: "NAME", about: "delete only this snapshot" },
+      { name: "copy", kind: "text", placeholder: "NODE", about: "delete only this node's DRBD copy", completion: "node" },
       { name: "kept-copy", kind: "switch", about: "delete only the copy that a migration has left" },
       yes,
       detach,

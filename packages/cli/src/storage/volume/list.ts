@@ -20,11 +20,24 @@ const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | n
   { title: "DRIVER", cell: ({ driver }) => driver, spare: 1 },
   { title: "SIZE", cell: ({ sizeBytes }) => bytesText(sizeBytes), right: true },
   { title: "STATE", cell: stateText },
-  { title: "REPLICA", cell: ({ replication }) => (replication === null ? "-" : (replication.node ?? "none")) },
+  {
+    title: "REPLICA",
+    cell: ({ replication, copies }) =>
+      copies
+        ?.slice(1)
+        .map(({ node }) => node)
+        .join() ?? (replication === null ? "-" : (replication.node ?? "none")),
+  },
   {
     title: "MAY LOSE",
-    cell: ({ driver, replication }) =>
-      isShared(driver) ? "-" : replication?.lossMs == null ? "all" : spanText(replication.lossMs),
+    cell: ({ driver, replication, copies }) =>
+      isShared(driver)
+        ? "-"
+        : copies?.slice(1).some(({ state }) => state === "current") === true
+          ? "nothing"
+          : replication?.lossMs == null
+            ? "all"
+            : spanText(replication.lossMs),
   },
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },

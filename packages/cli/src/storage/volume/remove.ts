@@ -11,10 +11,39 @@ import { removalText } from "./backup-text.ts";
 
 /** `aether volume remove ID`. */
 export const run: Run = (call, shell) => {
-  if (!call.switched("kept-copy")) return (call.text("snapshot") === undefined ? removeVolume : removeSnapshot)(call, shell);
-  if (call.text("snapshot") !== undefined) throw usage("--kept-copy and --snapshot exclude each other", "give one of them");
-  return removeKeptCopy(call, shell);
+  const [part, other] = [
+    ...(call.switched("kept-copy") ? [{ flag: "--kept-copy", remove: removeKeptCopy }] : []),
+    ...(call.text("snapshot") === undefined ? [] : [{ flag: "--snapshot", remove: removeSnapshot }]),
+    ...(call.text("copy") === undefined ? [] : [{ flag: "--copy", remove: removeCopy }]),
+  ];
+  if (other !== undefined) throw usage(`${part?.flag} and ${other.flag} exclude each other`, "give one of them");
+  return (part?.remove ?? removeVolume)(call, shell);
 };
+
+const removeCopy: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const [id, node, removed] = [call.arg("volume"), call.text("copy")?.toLowerCase() ?? "", !call.switched("detach")];
+    if (node === "") throw usage("--copy takes a node", `see: aether volume show ${id}`);
+    await requireVolume(api, id);
+    await confirmByName(shell, `this removes the copy of ${id} on ${node} for good`, node, call.switched("yes"));
+    const { index } = await clientOf(api).workloads.removeVolumeCopy(id, node, once());
+    const hint = `the order stands; see: aether volume show ${id}`;
+    if (removed)
+      await waitFor(
+        { what: "the copy is removed", withinMs: call.duration("timeout") ?? 120_000, everyMs: 200, hint },
+        async () =>
+          (await readVolume(api, id))?.copies?.some((copy) => copy.node === node) === true
+            ? { waiting: `${node} has not confirmed it` }
+            : { ready: null },
+      );
+    printResult(
+      call,
+      shell,
+      { id, node, index, removed },
+      `the copy of ${id} on ${node} is ${removed ? "removed" : "being removed"}`,
+    );
+    return exit.done;
+  });
 
 const removeKeptCopy: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
@@ -53,7 +82,7 @@ const removeSnapshot = withBackups(async (session) => {
 const removeVolume: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
-    const { node, inUse, replication, standalone, workload = id.split(".")[0] } = await requireVolume(api, id);
+    const { node, inUse, replication, standalone, copies: held = [], workload = id.split(".")[0] } = await requireVolume(api, id);
     if (standalone?.attachment != null)
       throw new Failure(
         exit.rejected,
@@ -61,7 +90,8 @@ const removeVolume: Run = (call, shell) =>
         `first: aether volume detach ${id}`,
       );
     if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${workload}`);
-    const replica = replication?.node == null ? "" : `, and its replica on ${replication.node},`;
+    const others = replication?.node ?? held.flatMap((copy) => (copy.node === node ? [] : copy.node)).join(" and ");
+    const replica = others === "" ? "" : `, and its replica on ${others},`;
     const copies = removalText((await readCatalogs(api, id)).get(id));
     await confirmByName(
       shell,

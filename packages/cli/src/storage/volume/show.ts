@@ -39,6 +39,7 @@ export const run: Run = (call, shell) =>
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",
       ...(replication && replicationFacts(id, replication)),
+      ...Object.fromEntries(volume.copies?.map((copy) => [`copy on ${copy.node}`, copyText(volume, copy)]) ?? []),
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
       migration: volume.spareCopy === undefined ? "" : spareCopyText(id, volume.spareCopy),
       ...(backup && catalogFacts(backup)),
@@ -51,6 +52,19 @@ export const run: Run = (call, shell) =>
     if (backup !== null) shell.err(warningsOf(backup));
     return exit.done;
   });
+
+function copyText({ id, node, handover }: VolumeShown, copy: NonNullable<VolumeShown["copies"]>[number]): string {
+  const isOdd = copy.node !== node && (copy.state === "diverged" || copy.link === "differs");
+  return [
+    copy.node === node ? "primary" : copy.node === handover ? "next primary" : [],
+    copy.onTrial ? "not verified yet" : copy.state,
+    copy.link === "syncing" ? `syncing (${copy.percent ?? 0} %)` : (copy.link ?? []),
+    copy.fault ?? [],
+    isOdd && !copy.onTrial ? `to discard it: aether volume resync ${id} ${copy.node}` : [],
+  ]
+    .flat()
+    .join(", ");
+}
 
 function spareCopyText(
   id: string,

@@ -93,7 +93,8 @@ export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
   const observe = (step: Step) => (isTogether ? observeTogether(kind, step, context) : step.observe(context));
   const verdict =
     (path[at] && observe(path[at])) ?? (target.why === "" ? failed(`this release has no step ${target.step}`) : done);
-  const leaveStep = ({ isLast, repeats }: Done) => isLast ? finish(pass, target) : beginNext(pass, target, repeats ? path : path.slice(at + 1));
+  const leaveStep = ({ isLast, repeats }: Done) =>
+    isLast ? finish(pass, target) : beginNext(pass, target, repeats ? path : path.slice(at + 1));
   const next = verdict.is === "done" ? leaveStep(verdict) : verdict;
   if (next.is === "failed") return failTarget(pass, target, next.why);
   return next.is === "waiting" && context.isLate ? failTarget(pass, target, `${target.step} has timed out: ${next.why}`) : next;

@@ -23,6 +23,7 @@ import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { auditGate } from "../audit-sink/state.ts";
 import { drbdOfNode, whyNotPeer } from "./plan.ts";
 import { UpgradeSpec, type PlannedVolume } from "./spec.ts";
+import { protections, whyProtected } from "../../maintenance/protection/state.ts";
 
 type Context = StepContext<UpgradeSpec>;
 /** The volume whose turn it is. */
@@ -81,6 +82,12 @@ const stepOf = ({ name, passes, ...step }: VolumeStep): Step<UpgradeSpec> => ({
   },
 });
 
+/** A link whose bond is being flipped gets no new copy. */
+function findBlocker(world: World, spec: UpgradeSpec, now: number): ReturnType<typeof auditGate> {
+  const [why] = spec.volumes.flatMap(({ from, to }) => [from, ...to]).flatMap((node) => whyProtected(world, node) ?? []);
+  return why === undefined ? auditGate(world, now) : { why, command: "aether operation list" };
+}
+
 /** Storage that is being repaired gets no further load. */
 function whyBusy({ world, planned }: Turn): string | null {
   const neighbours = [planned.from, ...planned.to].flatMap((node) => world.by(volumes, "is", `drbd/on/${node}`));
@@ -107,7 +114,8 @@ const hasSnapshot = (context: Context, id: string): boolean =>
 function addCopies({ world, spec: { limits, copies }, planned, volume }: Turn): readonly DomainEvent[] | string {
   const { id, row } = volume;
   const [obstacle] = planned.to.flatMap((node) => whyNotPeer(world, volume, node, copies) ?? []);
-  const why = obstacle ?? whyPrimaryUnsure(world, volume) ?? (restoreOf(world, parentOf(id)) && "it is being restored");
+  const [flip] = [row.node, ...planned.to].flatMap((node) => whyProtected(world, node) ?? []);
+  const why = obstacle ?? flip ?? whyPrimaryUnsure(world, volume) ?? (restoreOf(world, parentOf(id)) && "it is being restored");
   if (why !== undefined) return `${id}: ${why}`;
   const hostOf = (node: string) => ({
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -206,7 +214,7 @@ const switchOver: Step<UpgradeSpec> = {
     if (stopped !== null) return next === undefined ? done : again;
     if (late !== undefined) return waiting(`${late.id}: ${whyDegraded(world, late)}`);
     if (next === undefined) return done;
-    const why = paused === null ? auditGate(world, context.now)?.why : "the operation is paused";
+    const why = paused === null ? findBlocker(world, context.spec, context.now)?.why : "the operation is paused";
     return why === undefined ? again : waiting(why);
   },
 };
@@ -246,9 +254,9 @@ export const replicationUpgrade: Kind<UpgradeSpec> = {
   title: ({ copies, volumes: all }) => `${all.length === 1 ? all[0]?.id : `${all.length} volumes`} to ${copies} copies`,
   holds: (spec) => spec.volumes.map(({ id }) => `volume/${id}`),
   needsTwoPeople: () => true,
-  blocker: (world, _spec, now) => auditGate(world, now),
+  blocker: findBlocker,
   steps: [snapshot, add, sync, verify, switchOver],
   wayBack: [detach],
   attemptsMax: 1,
-  watches: [volumes.name, volumeJobs.name, "audit-sink"],
+  watches: [volumes.name, volumeJobs.name, protections.name, "audit-sink"],
 };

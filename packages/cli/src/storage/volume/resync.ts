@@ -1,0 +1,23 @@
+import { clientOf, once } from "../../base/context/api.ts";
+import { requireVolume } from "../../base/placement/volumes.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
+
+/** `aether volume resync ID NODE`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const [id, node] = [call.arg("volume"), call.arg("node").toLowerCase()];
+    const { node: primary } = await requireVolume(api, id);
+    await confirmByName(
+      shell,
+      `this overwrites the data of ${id} on ${node} with that on ${primary}`,
+      node,
+      call.switched("yes"),
+    );
+    const { index } = await clientOf(api).workloads.resyncVolumeCopy(id, node, once());
+    printResult(call, shell, { id, node, index }, `the copy on ${node} is filled again; see: aether volume show ${id}`);
+    return exit.done;
+  });
