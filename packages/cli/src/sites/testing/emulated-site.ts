@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -76,6 +76,23 @@ export class EmulatedSite {
     const { code, stdout, stderr } = await this.operator.run(...words);
     assert.equal(code, 0, `aether ${words.join(" ")}\n${stderr}${stdout}`);
     return `${stderr}${stdout}`;
+  }
+
+  /** Call it before an operation that needs two people is requested. It may be repeated. */
+  async addSecondPerson(): Promise<void> {
+    const file = join(this.operator.folder, "ann.pem");
+    if (existsSync(file)) return;
+    await this.aether("operator", "add", "ann", "--file", file);
+    await this.asSecondPerson("context", "import", file);
+  }
+
+  async asSecondPerson(...words: readonly string[]): Promise<void> {
+    const { code, stderr } = await this.operator.begin(words, { AETHER_HOME: join(this.operator.folder, "ann") }).ended;
+    assert.equal(code, 0, `aether ${words.join(" ")}\n${stderr}`);
+  }
+
+  async leader(): Promise<string> {
+    return (await this.operator.json<{ leader: string }>("cluster", "status")).leader;
   }
 
   /** Asks every 3 s, for 10 minutes. A failure counts as "not yet". */
