@@ -115,7 +115,7 @@ export class EmulatedSite {
   async startWriter(): Promise<void> {
     const file = join(this.operator.folder, "writer.toml");
     const command = ["/bin/node", "/payload/writer.mjs", "${volumes:data}/records", String(this.#port)];
-    const volume = '[[volumes]]\nname = "data"\nsize = "16MiB"\ndriver = "drbd"\n';
+    const volume = '[[volumes]]\nname = "data"\npath = "data"\nsize = "16MiB"\ndriver = "drbd"\n';
     writeFileSync(file, `name = "writer"\ncommand = ${JSON.stringify(command)}\nwhen_cut_off = "run"\n${volume}`);
     await this.aether("run", file, "--detach");
     await this.writesGoOn();
