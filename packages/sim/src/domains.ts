@@ -3,6 +3,7 @@ import { Agents } from "./profiles/cluster/agents/agents.ts";
 import { Alerts } from "./profiles/monitoring/alerts.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 import { Deployments } from "./profiles/delivery/deployments.ts";
+import { Flips } from "./profiles/bond-flip/flips.ts";
 import { Fences } from "./profiles/fencing/fences.ts";
 import { Rollouts } from "./profiles/maintenance/rollouts.ts";
 import { Machines } from "./profiles/metal/machines.ts";
@@ -22,19 +23,21 @@ export function makeDomains(cluster: Cluster) {
   const alerts = plan.agents && ["alerts", "everything"].includes(plan.profile) ? new Alerts(cluster, plan.agents) : undefined;
   const rollouts = workloads && plan.rollouts && new Rollouts(workloads, plan.rollouts);
   const migrations = workloads && plan.migrations && new Migrations(workloads, plan.migrations);
-  const workOf = (migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
+  const flips = workloads && plan.flips && new Flips(workloads, plan.flips);
+  const workOf = (flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
   const agents = plan.agents && plan.profile !== "machines" ? new Agents(cluster, plan.agents, workOf) : undefined;
   const machines = plan.agents && plan.machines && new Machines(cluster, plan.agents, plan.machines, agents?.hubs);
-  return { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations };
+  return { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips };
 }
 
 /** After the faults. `settle` lets time pass until the list is empty. */
 export async function concludeDomains(
-  { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations }: Domains,
+  { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips }: Domains,
   settle: (rule: string, wrong: () => readonly string[]) => Promise<void>,
 ): Promise<void> {
   await fences?.conclude(settle);
   await rollouts?.conclude(settle);
+  await flips?.conclude(settle);
   if (agents !== undefined) await settle("agents settle after the faults", () => agents.unsettled());
   // Migrations are checked again when the workloads are purged.
   // Machines come last: they set the clocks ahead, past the due times of jobs.

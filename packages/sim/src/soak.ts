@@ -15,7 +15,7 @@ import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--runs N]
                        [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
-                        --rollouts | --migrations | --outages | --everything]
+                        --rollouts | --migrations | --flips | --outages | --everything]
                        [--short] [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
@@ -29,6 +29,7 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N]
   --machines     only runs in which bare machines are installed
   --rollouts     only runs in which hosts get new systems
   --migrations   only runs in which running machines migrate
+  --flips        only runs in which two hosts flip the mode of their bond
   --outages      only runs in which the members are away for minutes
   --everything   only runs with outages, workloads, fences, alerts, machines, backups and restores at once
   --short        with --everything: a small fleet and about a minute of faults

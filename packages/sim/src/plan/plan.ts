@@ -1,61 +1,24 @@
 /** The plan of a run: its length, sizes and fault rates, all drawn from the seed before the run begins. */
 import type { DeviceFaults } from "../disk/device.ts";
 import type { NetworkFaults } from "../net/network.ts";
-import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./agents.ts";
+import { besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./agents.ts";
+import { withFlips, type FlipsPlan } from "./bond-flip.ts";
+import { faultKinds, type FaultKind } from "./fault-kinds.ts";
 import { inChanges } from "./changes.ts";
-import { rolloutFaultKinds, withRollouts, type RolloutsPlan } from "./maintenance.ts";
-import { migrationFaultKinds, withMigrations, type MigrationsPlan } from "./migration.ts";
+import { withRollouts, type RolloutsPlan } from "./maintenance.ts";
+import { withMigrations, type MigrationsPlan } from "./migration.ts";
 import { forAlerts } from "./monitoring.ts";
 import { withEverything } from "./everything.ts";
-import { besideFences, drawFences, fenceFaultKinds, type FencesPlan } from "./fencing.ts";
-import { outageFaultKinds, withOutages, type OutagesPlan } from "./outages.ts";
+import { besideFences, drawFences, type FencesPlan } from "./fencing.ts";
+import { withOutages, type OutagesPlan } from "./outages.ts";
 import { shortened } from "./short.ts";
 import { withUpgrade, type UpgradePlan } from "./upgrade.ts";
-import { drawWorkloads, hasWorkloads, workloadFaultKinds, type WorkloadsPlan } from "./workloads.ts";
-import { withMachines, machineFaultKinds, type MachinesPlan } from "./metal.ts";
+import { drawWorkloads, hasWorkloads, type WorkloadsPlan } from "./workloads.ts";
+import { withMachines, type MachinesPlan } from "./metal.ts";
 import { drawServices, type ServicesPlan } from "./delivery.ts";
 import { makeStream, type Stream } from "../world/stream.ts";
 
-export type { UpgradePlan };
-
-/** Kinds of faults that can be taken out of a run one by one, to find the ones that matter. */
-export const faultKinds = [
-  "loss",
-  "repeat",
-  "clog",
-  "cut",
-  "partition",
-  "crash",
-  "pause",
-  "stall",
-  "slowNode",
-  "diskError",
-  "rot",
-  "wipe",
-  "oldDisk",
-  "skew",
-  "transfer",
-  "growth",
-  "drain",
-  "joint",
-  "leave",
-  "change",
-  "fullDisk",
-  "gone",
-  "restore",
-  "recover",
-  "backup",
-  "cloud",
-  "refusal",
-  ...agentFaultKinds,
-  ...workloadFaultKinds,
-  ...fenceFaultKinds,
-  ...machineFaultKinds,
-  ...outageFaultKinds,
-  ...rolloutFaultKinds,
-  ...migrationFaultKinds,
-] as const;
-export type FaultKind = (typeof faultKinds)[number];
+export { faultKinds, type FaultKind, type UpgradePlan };
 
 /** Defects put into the world on purpose, to see that the checks notice. */
 export const defects = ["lyingDisk", "staleReads", "forgetfulClients", "diceInRules", "wipedKeepsNumber"] as const;
@@ -75,6 +38,7 @@ type AgentProfile =
   | "machines"
   | "rollouts"
   | "migrations"
+  | "flips"
   | "outages"
   | "everything";
 export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | AgentProfile | "none";
@@ -174,6 +138,7 @@ export interface Plan extends ServicesPlan {
   readonly outages?: OutagesPlan;
   readonly rollouts?: RolloutsPlan;
   readonly migrations?: MigrationsPlan;
+  readonly flips?: FlipsPlan;
   readonly short?: boolean;
 }
 
@@ -203,6 +168,7 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.rollouts === true) return withRollouts(withWorkloads({ ...options, rollouts: false }, off), options.forMs, off);
   if (options.migrations === true)
     return withMigrations(withWorkloads({ ...options, migrations: false }, off), options.forMs, off);
+  if (options.flips === true) return withFlips(withWorkloads({ ...options, flips: false }, off), options.forMs, off);
   if (options.alerts === true) return forAlerts(withAgents({ ...options, alerts: false }, drawAgents(seed, off)), options.forMs);
   if (options.machines === true) return withMachines(withAgents({ ...options, machines: false }, drawAgents(seed, off)), off);
   const runsWorkloads = options.workloads ?? (options.agents === undefined && hasWorkloads(seed));

@@ -8,6 +8,7 @@ const profiles = [
   "machines",
   "rollouts",
   "migrations",
+  "flips",
   "outages",
   "everything",
 ] as const;

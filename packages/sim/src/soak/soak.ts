@@ -33,6 +33,7 @@ const profiles = [
   "outages",
   "rollouts",
   "migrations",
+  "flips",
   "machines",
   "alerts",
   "deployments",

@@ -77,7 +77,7 @@ export class Workloads {
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
     });
-    if (["fences", "deployments", "outages", "rollouts"].includes(cluster.plan.profile)) return;
+    if (["fences", "deployments", "outages", "rollouts", "flips"].includes(cluster.plan.profile)) return;
     await must("an idle cluster writes nothing", () => {
       for (const { id } of schedules()) cluster.order(StopWorkload.of(id, {}));
       return cluster.world.now < this.#lastWrite.at + idleMs ? [this.#lastWrite.what] : outcome().gaps();
