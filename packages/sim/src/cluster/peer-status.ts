@@ -105,7 +105,11 @@ export function startRounds(cluster: Cluster, node: SimNode, process: Process, r
   };
   const { short, profile, outages } = cluster.plan;
   const slower =
-    short === true || ["rollouts", "migrations", "flips"].includes(profile) ? 15 : profile === "fences" || outages !== undefined ? 5 : 1;
+    short === true || ["rollouts", "migrations", "flips"].includes(profile)
+      ? 15
+      : profile === "fences" || outages !== undefined
+        ? 5
+        : 1;
   let busy = false;
   const tick = (): void => {
     cluster.world.after(node.build.roundMs * slower, process, "round", tick);

@@ -46,7 +46,9 @@ export function parseMutant(name: string, text: string): Mutant {
     const [, key = "", value = ""] = /^([a-z-]+): (.+)$/.exec(line) ?? [];
     if (
       !["name", "breaks", "not-caught-because"].includes(key) &&
-      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|flips|outages))$/.test(line)
+      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|flips|outages))$/.test(
+        line,
+      )
     )
       throw wrong(`its heading has the line "${line}"`);
     heading.set(key, value);

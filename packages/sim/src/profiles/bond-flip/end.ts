@@ -63,7 +63,10 @@ export class End {
   wrap(inner: Work, host: WorkHost): Work {
     const { simHost } = this;
     const signal = new AbortController().signal;
-    const kind = { open: async () => new FlipSteps(this.#stepPorts(host, signal)), hasUnfinished: async () => isUnclosed(this.note) };
+    const kind = {
+      open: async () => new FlipSteps(this.#stepPorts(host, signal)),
+      hasUnfinished: async () => isUnclosed(this.note),
+    };
     const work = new Executor(inner, simHost.disk.view ?? emptyView, { ...host, signal, kinds: { [bondFlipKind]: kind } });
     const read = () => ({ bonds: [this.#p.link.bondOf(this)], drbd: this.#p.link.drbd, tools: [] });
     let [facts, contact]: [ReturnType<typeof read>, number | undefined] = [read(), undefined];

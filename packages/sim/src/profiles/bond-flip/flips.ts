@@ -36,7 +36,10 @@ export class Flips {
       (rule: "onNote" | "onMode" | "onFile", name?: string) =>
       (end: End): void => {
         cluster.observe(() => rules[rule](end));
-        if (end.note?.isSettled === false) strike(scene, link, plan.stepFaults, name ?? end.note.phase);
+        const phase = name ?? end.note?.phase ?? "";
+        // Fewer flips get as far as these phases, and a fault does most harm in them.
+        const chance = plan.stepFaults * (["verified", "file", "flipped"].includes(phase) ? 3 : 0.7);
+        if (end.note?.isSettled === false) strike(scene, link, chance, phase);
       };
     this.#parts = {
       scene,
@@ -113,7 +116,8 @@ export class Flips {
       degradeReplication(scene, link, draw);
     if (type !== "OperationRequested") return;
     const { to: mode } = event["spec"] as FlipSpec;
-    const flaw = { kind: draw.pick(flaws.filter((each) => each !== "noPartner" || mode === "802.3ad")), mode, end: draw.pick(link.ends) };
+    const possible = flaws.filter((each) => (each === "noPartner") === (mode === "802.3ad"));
+    const flaw = { kind: draw.pick(possible), mode, end: draw.pick(link.ends) };
     // A plan from facts that are some seconds old can name the mode that runs.
     const isNew = link.ends.every((end) => end.mode !== mode && end.bootMode !== mode);
     link.flaw = isNew && scene.hasFaults && draw.chance(this.#plan.badModes) ? flaw : null;

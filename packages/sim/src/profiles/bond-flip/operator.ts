@@ -1,5 +1,4 @@
 /** The two people of a run with flips. They flip again and again, and after the faults only do what the cluster asks for. */
-import type { Command } from "@aether/core/internal/kernel/command";
 import * as verbs from "@aether/core/internal/maintenance/operation/commands";
 import { operations } from "@aether/core/internal/maintenance/operation/state";
 import { RemoveAuditSink } from "@aether/core/internal/sites/audit-sink/commands";
@@ -33,7 +32,7 @@ export class FlipOperator {
     scene.repeat("flips", 0.7, () => (this.open === undefined ? this.request() : this.attend()));
     scene.repeat("flip sinks", closedGates / 8, () => addLaggingSink(scene));
     scene.repeat("flip orders", ordersPerS, () => {
-      const verb = draw.pick<{ of(id: string, fields: {}): Command }>([verbs.PauseOperation, verbs.CancelOperation]);
+      const verb = draw.pick([verbs.PauseOperation, verbs.CancelOperation]);
       if (this.open !== undefined) scene.cluster.order(verb.of(this.open.id, {}));
     });
   }

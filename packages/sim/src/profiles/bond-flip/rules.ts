@@ -65,15 +65,13 @@ export class FlipRules {
     this.#seen.add(key);
     hold(this.#both(operation, "trial"), "no end flips before both have their order", () => simHost.label);
     if (order.role === "participant") return;
-    const { kernel } = simHost;
-    simHost.at(simHost.now() + order.confirmWithinMs + timerSlackMs, () => {
-      const isUnconfirmed = end.trial === trial && end.note?.operation === operation && !this.#begun.has(`${operation} confirm`);
-      // After a pause of the whole host, its timers fire at once and in no useful order.
-      const check = (): void =>
-        hold(end.trial !== trial || end.mode === order.from, "an end goes back by its own timer", () => simHost.label);
-      if (!isUnconfirmed || kernel !== simHost.kernel) return;
-      simHost.at(simHost.now() + timerSlackMs, () => this.#begun.has(`${operation} confirm`) || this.#scene.cluster.observe(check));
-    });
+    const check = (): void => {
+      if (end.trial === trial && !this.#begun.has(`${operation} confirm`))
+        hold(end.mode === order.from, "an end goes back by its own timer", () => simHost.label);
+    };
+    // In two parts, because after a pause of the whole host all its timers fire at once.
+    const afterSlack = () => simHost.at(simHost.now() + timerSlackMs, () => this.#scene.cluster.observe(check));
+    simHost.at(simHost.now() + order.confirmWithinMs, afterSlack);
   }
 
   onFile({ note, simHost, bootMode }: End): void {

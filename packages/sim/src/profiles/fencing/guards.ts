@@ -1,4 +1,5 @@
 /** The guards of docs/internals/fencing/fences.md, written a second time as scans of the committed rows. */
+import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { agents, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import type { Hold } from "@aether/core/internal/fencing/fence/events";
 import { fences } from "@aether/core/internal/fencing/fence/state";
@@ -24,7 +25,7 @@ export function listHolds(rows: World, node: string): readonly Hold[] {
     // No simulated operator uses `node power`.
     boot: false,
     recovery: isAutomatic && heardIn !== undefined && heardIn !== currentGeneration(rows)?.generation,
-    maintenance: isAutomatic && (duty === "draining" || duty === "decommissioned"),
+    maintenance: isAutomatic && (duty === "draining" || duty === "decommissioned" || rows.get(protections, node) !== undefined),
     stay: isAutomatic && placed(rows, { node, stay: true, ...wanted }).length > 0,
     pool: isAutomatic && isMassSilence(rows),
   };
